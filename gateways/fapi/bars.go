@@ -3,11 +3,11 @@ package fapi
 import (
 	"context"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
+	"github.com/countinghouse/countinghouse/gateways/fapi/prices"
 	"github.com/countinghouse/countinghouse/gateways/fapi/span"
 	"github.com/countinghouse/countinghouse/gateways/tape"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
@@ -16,20 +16,32 @@ import (
 // barsMax bounds the bars in an answer.
 const barsMax = 1500
 
-// contractTypes are what clients may add to a pair. A pair is one contract here, so each of them names it.
+// contractTypes are what clients may add to a pair.
 var contractTypes = []string{"PERPETUAL", "CURRENT_QUARTER", "NEXT_QUARTER"}
 
 // byPair adapts a handler to a call that names a pair instead of a symbol.
 func byPair(answer func(*Server, *request) (any, error)) func(*Server, *request) (any, error) {
 	return func(s *Server, r *request) (_ any, err error) {
-		if kind := r.Values["contractType"]; kind != "" && !slices.Contains(contractTypes, strings.ToUpper(kind)) {
-			return nil, errcode.Fail(errcode.Invalid, "contractType: %.30q: use %s", kind, strings.Join(contractTypes, ", "))
-		}
 		if r.Values["symbol"], err = r.Text("pair"); err != nil {
+			return nil, err
+		}
+		in, err := s.instrument(r, r.Values["symbol"])
+		if err != nil {
+			return nil, err
+		}
+		if err := checkContractType(in, r.Values["contractType"]); err != nil {
 			return nil, err
 		}
 		return answer(s, r)
 	}
+}
+
+// checkContractType refuses a type other than that of a pair's one contract. asked may be empty.
+func checkContractType(in *instrument, asked string) error {
+	if has := prices.ContractType(in); asked != "" && !strings.EqualFold(asked, has) {
+		return errcode.Fail(errcode.Invalid, "contractType: %.30q: the pair %s has only a %s contract", asked, in.Name, has)
+	}
+	return nil
 }
 
 func (s *Server) klines(r *request) (any, error) {
@@ -89,6 +101,9 @@ func (s *Server) series(ctx context.Context, name string, q tape.Periods, until 
 func (s *Server) barSource(in *instrument, interval, contractType string) (source, error) {
 	length, err := span.Interval(interval)
 	if err != nil {
+		return nil, err
+	}
+	if err := checkContractType(in, contractType); err != nil {
 		return nil, err
 	}
 	return func(ctx context.Context, t *topic) error {

@@ -43,7 +43,7 @@ func TestAQuietMarketHasBars(t *testing.T) {
 		t.Errorf("an hour later: %+v, %v", got, err)
 	}
 	for query, want := range map[string]string{
-		"pair=IF2501&contractType=PERPETUAL&startTime=0&limit=1": `"3900.0","1"`, "pair=IF2501&contractType=SOON": "NEXT_QUARTER", "contractType=PERPETUAL": "pair: is required",
+		"pair=IF2501&contractType=PERPETUAL&startTime=0&limit=1": `"3900.0","1"`, "pair=IF2501&contractType=SOON": "only a PERPETUAL", "contractType=PERPETUAL": "pair: is required",
 	} {
 		if got := get(t, s, byPair((*Server).klines), "interval=1m&"+query); !strings.Contains(got, want) {
 			t.Errorf("%s: %s has no %s", query, got, want)

@@ -48,17 +48,22 @@ func (r *request) eachOrder(known string, do func(*request) (any, error)) (any, 
 }
 
 func (s *Server) cancelBatch(r *request) (any, error) {
-	name := "orderId"
-	found, err := r.List("orderIdList", "orderidlist")
-	if err == nil && len(found) == 0 {
-		name = "origClientOrderId"
-		found, err = r.List("origClientOrderIdList", "origclientorderidlist")
-	}
-	if err == nil && len(found) == 0 {
-		err = errcode.Fail(errcode.Missing, "orderIdList, origClientOrderIdList: one of them is required")
-	}
+	ids, err := r.List("orderIdList", "orderidlist")
 	if err != nil {
 		return nil, err
+	}
+	clientIDs, err := r.List("origClientOrderIdList", "origclientorderidlist")
+	if err != nil {
+		return nil, err
+	}
+	name, found := "orderId", ids
+	switch {
+	case len(ids) > 0 && len(clientIDs) > 0:
+		return nil, errcode.Fail(errcode.NotNeeded, "orderIdList, origClientOrderIdList: send only one of them")
+	case len(clientIDs) > 0:
+		name, found = "origClientOrderId", clientIDs
+	case len(ids) == 0:
+		return nil, errcode.Fail(errcode.Missing, "orderIdList, origClientOrderIdList: one of them is required")
 	}
 	all := make([]params.Values, len(found))
 	for i := range found {

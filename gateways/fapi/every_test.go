@@ -12,6 +12,7 @@ import (
 	"github.com/coder/websocket"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/lab/testkit/gatewaytest"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -77,5 +78,36 @@ func TestAnUpdateLeavesLaterDepositsOut(t *testing.T) {
 	}
 	if got := balancesAt(&pb.AccountResponse{Balance: 12, Seq: 1}, []notice{{}, deposit(1), deposit(2)}); got[0] != 7 || got[1] != 12 {
 		t.Errorf("%v, want 7 and 12 first", got)
+	}
+}
+
+func TestNoParameterIsIgnored(t *testing.T) {
+	w := gatewaytest.Start(t, 1)
+	f := fixtureOf(t, w)
+	f.trade("IF2501", pb.Side_SIDE_BUY, "3900")
+	f.trade("IF2501", pb.Side_SIDE_BUY, "3910")
+	if err := w.List(record.MustSymbol("IC2501"), 20991231); err != nil {
+		t.Fatal(err)
+	}
+	s, bars := f.later(w), byPair((*Server).klines)
+	expect(t, s,
+		step{(*Server).userTrades, "limit=1", `"price":"3910.0"`},
+		step{(*Server).userTrades, "limit=1&fromId=0", `"price":"3900.0"`},
+		step{(*Server).trades, "limit=1&fromId=0", `"price":"3900.0"`},
+		step{(*Server).aggTrades, "limit=1&startTime=0", `"p":"3900.0"`},
+		step{(*Server).allOrders, "limit=1&startTime=0", `"price":"3900.0"`},
+		step{bars, "interval=1m&pair=IF2501&contractType=CURRENT_QUARTER", "only a PERPETUAL"},
+		step{bars, "interval=1m&pair=IC2501&contractType=PERPETUAL", "only a CURRENT_QUARTER"},
+		step{bars, "interval=1m&pair=IC2501&contractType=CURRENT_QUARTER", "[]"},
+		step{(*Server).income, "incomeType=FUNDING_FEE", "[]"},
+		step{(*Server).income, "incomeType=commission", "-1130: incomeType"},
+		step{conditional((*Server).openOrders), "algoType=VP", "-1130: algoType"},
+		step{conditional((*Server).openOrders), "algoId=x", "-1130: algoId"},
+		step{(*Server).testOrder, "side=BUY&type=MARKET&quantity=1&newOrderRespType=NONE", "-1130: newOrderRespType"},
+		step{(*Server).cancelBatch, "orderIdList=[1]&origClientOrderIdList=[2]", "-1106"})
+	has(t, get(t, s, (*Server).fundingRate, "symbol=NONE"), "-1121")
+	has(t, get(t, s, (*Server).setMarginType, "symbol=NONE&marginType=CROSSED"), "-1121")
+	if _, _, _, err := s.source(t.Context(), "ic2501_perpetual@continuousKline_1m"); err == nil {
+		t.Error("a contract that expires has the stream of a perpetual one")
 	}
 }

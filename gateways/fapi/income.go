@@ -17,13 +17,18 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// The types of income that exist here. The list of any other type, such as FUNDING_FEE, is empty.
+// The types of income that exist here.
 const (
 	incomeTransfer = "TRANSFER"
 	incomeProfit   = "REALIZED_PNL"
 	incomeFee      = "COMMISSION"
 	incomeAdjusted = "ADJUSTMENT"
 )
+
+// absentIncomes are the other types of the imitated API, in its spelling. Their lists are empty.
+var absentIncomes = strings.Fields(`WELCOME_BONUS FUNDING_FEE INSURANCE_CLEAR REFERRAL_KICKBACK COMMISSION_REBATE API_REBATE CONTEST_REWARD
+	CROSS_COLLATERAL_TRANSFER OPTIONS_PREMIUM_FEE OPTIONS_SETTLE_PROFIT INTERNAL_TRANSFER AUTO_EXCHANGE DELIVERED_SETTELMENT COIN_SWAP_DEPOSIT
+	COIN_SWAP_WITHDRAW POSITION_LIMIT_INCREASE_FEE STRATEGY_UMFUTURES_TRANSFER FEE_RETURN BFUSD_REWARD`)
 
 // flowsMax bounds the rows of a page and of the pages before it, which must all be read.
 const flowsMax = 100_000
@@ -59,12 +64,15 @@ func (s *Server) income(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.BeginsFirst = r.Values["startTime"] != ""; !p.BeginsFirst {
+	if !p.BeginsFirst {
 		p.From = s.defaultFrom(p)
 	}
 	kind := r.Values["incomeType"]
-	if !slices.Contains([]string{"", incomeTransfer, incomeProfit, incomeFee, incomeAdjusted}, kind) {
+	if slices.Contains(absentIncomes, kind) {
 		return []flow{}, nil
+	}
+	if err := r.OneOf("incomeType", incomeTransfer, incomeProfit, incomeFee, incomeAdjusted); err != nil {
+		return nil, err
 	}
 	found, err := s.flows(r, p, only, kind, int(min(page*p.Limit, flowsMax+1)))
 	if err != nil {

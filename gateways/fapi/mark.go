@@ -31,6 +31,11 @@ func (s *Server) premiumIndex(r *request) (any, error) {
 	})
 }
 
+func (s *Server) fundingRate(r *request) (any, error) {
+	_, err := s.optionalSymbol(r)
+	return []object{}, err
+}
+
 func markEvent(in *instrument) object {
 	mark, now := prices.Mark(in), time.Now()
 	return object{"e": "markPriceUpdate", "E": now.UnixMilli(), "s": in.Name, "p": mark, "i": mark, "P": mark, "r": "0", "T": nextFunding(now)}

@@ -412,6 +412,13 @@ func (s *Server) openOrders(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := r.OneOf("algoType", "CONDITIONAL"); err != nil {
+		return nil, err
+	}
+	only, err := r.Integer("algoId", 1, math.MaxInt64, 0)
+	if err != nil {
+		return nil, err
+	}
 	live, err := s.listOrders(r, r.holder.Account, name, s.options.Storage != nil)
 	if err != nil {
 		return nil, err
@@ -427,8 +434,7 @@ func (s *Server) openOrders(r *request) (any, error) {
 		return nil, err
 	}
 	live = slices.DeleteFunc(live, func(o *state) bool {
-		id := r.Values["algoId"]
-		isOther := id != "" && id != strconv.FormatUint(o.ID, 10)
+		isOther := only != 0 && o.ID != uint64(only)
 		return isOther || o.waits() != r.conditional
 	})
 	if err := t.recallAll(r, live); err != nil {

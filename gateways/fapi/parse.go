@@ -78,7 +78,7 @@ func (r *request) options() error {
 			return errcode.Fail(errcode.Invalid, "%s: %.20q: use %s: %s", o.name, value, o.value, o.why)
 		}
 	}
-	return nil
+	return r.OneOf("newOrderRespType", "ACK", "RESULT", "FULL") // the answer has the result in any case
 }
 
 // kind sets an order's trigger, kind and time in force.

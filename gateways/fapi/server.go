@@ -143,7 +143,7 @@ var calls = []call{
 	{"GET", "/fapi/v1/markPriceKlines", anybody, "", "symbol interval startTime endTime limit", (*Server).klines},
 	{"GET", "/fapi/v1/continuousKlines", anybody, "", "pair contractType interval startTime endTime limit", byPair((*Server).klines)},
 	{"GET", "/fapi/v1/indexPriceKlines", anybody, "", "pair interval startTime endTime limit", byPair((*Server).klines)},
-	{"GET", "/fapi/v1/fundingRate", anybody, "", "symbol startTime endTime limit", (*Server).none},
+	{"GET", "/fapi/v1/fundingRate", anybody, "", "symbol startTime endTime limit", (*Server).fundingRate},
 	{"GET", "/fapi/v1/fundingInfo", anybody, "", "", (*Server).none},
 
 	{"POST", "/fapi/v1/order", signed, pb.OrderEntry_Submit_FullMethodName, submitKnown, (*Server).submit},

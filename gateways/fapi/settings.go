@@ -77,6 +77,9 @@ func (s *Server) setPositionMode(r *request) (any, error) {
 }
 
 func (s *Server) setMarginType(r *request) (any, error) {
+	if _, err := s.optionalSymbol(r); err != nil {
+		return nil, err
+	}
 	if r.Values["marginType"] != "CROSSED" {
 		return nil, errcode.Fail(errcode.NotSupported, "marginType: an account's money covers all its positions: only CROSSED is possible")
 	}

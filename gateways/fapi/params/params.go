@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -62,6 +63,14 @@ func (v Values) Bool(name string) (bool, error) {
 		return false, nil
 	}
 	return false, errcode.Fail(errcode.Invalid, "%s: %q: use true or false", name, v[name])
+}
+
+// OneOf returns an error if a parameter is present and has none of some values.
+func (v Values) OneOf(name string, values ...string) error {
+	if v[name] == "" || slices.Contains(values, v[name]) {
+		return nil
+	}
+	return errcode.Fail(errcode.Invalid, "%s: %.40q: use %s", name, v[name], strings.Join(values, " or "))
 }
 
 // Millis returns a time parameter in Unix nanoseconds, or its default.

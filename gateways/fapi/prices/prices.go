@@ -33,7 +33,7 @@ func Terms(in *listed.Instrument) object {
 	margin := decimal.Write(new(big.Rat).Mul(MarginRate(in), big.NewRat(100, 1)))
 	lots := object{"minQty": "1", "maxQty": integer(in.MaxOrderVolume), "stepSize": "1"}
 	out := object{
-		"symbol": in.Name, "pair": in.Name, "status": state, "baseAsset": cmp.Or(in.Base, strings.TrimSuffix(in.Name, in.Currency), in.Name), "quoteAsset": in.Currency, "marginAsset": in.Currency, "contractType": "PERPETUAL",
+		"symbol": in.Name, "pair": in.Name, "status": state, "baseAsset": cmp.Or(in.Base, strings.TrimSuffix(in.Name, in.Currency), in.Name), "quoteAsset": in.Currency, "marginAsset": in.Currency, "contractType": ContractType(in),
 		"contractSize": decimal.Write(in.Size), "pricePrecision": in.Ticks.Decimals, "quantityPrecision": 0, "baseAssetPrecision": 0, "quotePrecision": in.Money.Decimals,
 		"orderTypes": kinds.Types(), "timeInForce": []string{"GTC", "IOC", "FOK", "GTX"},
 		"filters": []object{
@@ -45,10 +45,19 @@ func Terms(in *listed.Instrument) object {
 		"deliveryDate": int64(neverMillis), "maintMarginPercent": margin, "requiredMarginPercent": margin, "underlyingType": "COIN", "underlyingSubType": []string{},
 		"settlePlan": 0, "triggerProtect": "0", "liquidationFee": "0", "marketTakeBound": reach.FloatString(4),
 	}
-	if in.LastTradingDay != 0 { // clients skip a contract whose type they do not know
-		out["contractType"], out["deliveryDate"] = "CURRENT_QUARTER", Date(in.LastTradingDay)
+	if in.LastTradingDay != 0 {
+		out["deliveryDate"] = Date(in.LastTradingDay)
 	}
 	return out
+}
+
+// ContractType returns an instrument's contractType. All that expire have the same, because clients skip a contract whose
+// type they do not know.
+func ContractType(in *listed.Instrument) string {
+	if in.LastTradingDay != 0 {
+		return "CURRENT_QUARTER"
+	}
+	return "PERPETUAL"
 }
 
 const (

@@ -48,7 +48,7 @@ func Of(v params.Values, account uint64) (p *Trades, err error) {
 		return nil, err
 	}
 	p.Limit, err = v.Integer("limit", 1, tradesMax, 500)
-	p.BeginsFirst = p.From != 0 || p.First != 0
+	p.BeginsFirst = v["startTime"] != "" || v["fromId"] != "" // 0 asks for the oldest
 	return p, err
 }
 
