@@ -43,7 +43,7 @@ func (s *Server) connect(w http.ResponseWriter, r *http.Request) {
 	}
 	k := socket.New(socket.Options{
 		Combined: strings.HasSuffix(r.URL.Path, "/stream"), ReadMax: s.options.ReadMax, JoinMax: s.options.CallMax, Join: s.join, Error: socketError,
-		Temporary: temporary,
+		Temporary: temporary, Events: eventsOf(r),
 	})
 	s.sockets.Add(1)
 	defer s.sockets.Add(-1)
@@ -124,7 +124,9 @@ func splitStreams(list string) (names []string) {
 // streamsOf returns which streams a connection's URL names, and its listen key.
 func streamsOf(r *http.Request) (names []string, listenKey string) {
 	query := r.URL.Query()
-	names = slices.Concat(splitStreams(query.Get("listenKey")), splitStreams(query.Get("streams")))
+	for _, list := range slices.Concat(query["listenKey"], query["streams"]) {
+		names = append(names, splitStreams(list)...)
+	}
 	_, inPath, _ := strings.Cut(r.URL.Path, "/ws/") // KeyOf is called before routing
 	for _, name := range splitStreams(inPath) {
 		if isStream(name) { // any other name only labels the connection
@@ -135,6 +137,11 @@ func streamsOf(r *http.Request) (names []string, listenKey string) {
 		listenKey = names[i]
 	}
 	return names, cmp.Or(query.Get("listenKey"), listenKey)
+}
+
+// eventsOf returns the types of an account's events that a connection's URL asks for.
+func eventsOf(r *http.Request) []string {
+	return strings.FieldsFunc(strings.Join(r.URL.Query()["events"], "/"), func(c rune) bool { return c == '/' || c == ',' })
 }
 
 // KeyOf returns a request's API key, from its header or its listen key, or "".

@@ -111,3 +111,15 @@ func TestNoParameterIsIgnored(t *testing.T) {
 		t.Error("a contract that expires has the stream of a perpetual one")
 	}
 }
+
+func TestAURLChoosesAnAccountsEvents(t *testing.T) {
+	f := start(t)
+	next := eventsAt(t, f.server(), "/private/ws?events=ALGO_UPDATE/ACCOUNT_UPDATE")
+	f.trade("IF2501", pb.Side_SIDE_BUY, "3900")
+	has(t, next(`"e":`), `"e":"ACCOUNT_UPDATE"`)
+
+	names, _ := streamsOf(httptest.NewRequest(http.MethodGet, "/private/stream?listenKey=a&listenKey=b", nil))
+	if !slices.Equal(names, []string{"a", "b"}) {
+		t.Errorf("two listen keys give the streams %q", names)
+	}
+}

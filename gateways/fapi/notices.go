@@ -100,7 +100,7 @@ func (t *trader) publishNotices(ctx context.Context, notices []notice) error {
 	money := order.Set{Decimals: len(fraction)}
 	for i, n := range notices {
 		a.BalanceDecimal = money.FormatMoney(balances[i])
-		t.send(t.accountEvent(a, all, n))
+		t.send("ACCOUNT_UPDATE", t.accountEvent(a, all, n))
 	}
 	return nil
 }

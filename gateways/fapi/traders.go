@@ -471,10 +471,10 @@ func (t *trader) publishOrder(in *instrument, e *pb.Execution, o *state, what st
 	// Clients keep one entry for both events, because the ids are equal. The event with the fills must come last.
 	resized := o.closesPosition() && what == "AMENDMENT" // it is about to trigger
 	if o.trigger != 0 && !resized && (o.waits() || o.Done() || e.Kind == pb.ExecutionKind_EXECUTION_KIND_TRIGGERED) {
-		t.send(o.conditionalEvent())
+		t.send("ALGO_UPDATE", o.conditionalEvent())
 	}
 	if !o.waits() {
-		t.send(o.event(in, what, fill, t.open[in.Name]))
+		t.send("ORDER_TRADE_UPDATE", o.event(in, what, fill, t.open[in.Name]))
 	}
 }
 
@@ -494,11 +494,13 @@ func (t *trader) apply(o *state, r *record.Record, name names.Name) {
 	t.open.add(o, 1)
 }
 
-// send sends a message to the account's streams. REQUIRES: mu held.
-func (t *trader) send(message any) {
-	text := encode(message)
+// send sends an event of a type to the account's streams. REQUIRES: mu held.
+func (t *trader) send(kind string, event any) {
+	text := encode(event)
 	for k, listenKey := range t.sockets {
-		k.Send(listenKey, text)
+		if k.Wants(kind) {
+			k.Send(listenKey, text)
+		}
 	}
 }
 

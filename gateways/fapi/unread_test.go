@@ -55,13 +55,18 @@ func has(t *testing.T, answer string, texts ...string) {
 // events subscribes to the stream of account 1. next returns its next message with a text.
 func events(t *testing.T, s *Server) (next func(text string) string) {
 	t.Helper()
+	return eventsAt(t, s, "/ws")
+}
+
+func eventsAt(t *testing.T, s *Server, path string) (next func(text string) string) {
+	t.Helper()
 	mux := http.NewServeMux()
 	s.Streams(mux.Handle)
 	web := httptest.NewServer(mux)
 	t.Cleanup(web.Close)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
-	c, _, err := websocket.Dial(ctx, web.URL+"/ws", nil) //nolint:bodyclose // Dial closes it
+	c, _, err := websocket.Dial(ctx, web.URL+path, nil) //nolint:bodyclose // Dial closes it
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -35,6 +35,8 @@ const (
 type Options struct {
 	// Combined wraps each message with the name of its stream.
 	Combined bool
+	// Events are the types of an account's events that the client wants. If there are none, it wants all.
+	Events []string
 	// ReadMax is how long the client may take to read a message. JoinMax is the timeout of a subscription request.
 	ReadMax, JoinMax time.Duration
 	// Join subscribes the client to a stream. It returns a function that unsubscribes.
@@ -90,6 +92,11 @@ func (s *Socket) Serve(ctx context.Context, w http.ResponseWriter, r *http.Reque
 		s.write(ctx)
 	}()
 	s.read(ctx)
+}
+
+// Wants reports whether the client wants an account's events of a type.
+func (s *Socket) Wants(event string) bool {
+	return len(s.options.Events) == 0 || slices.Contains(s.options.Events, event)
 }
 
 // Send queues a message of a stream. A client that falls too far behind is disconnected, because the protocol cannot
