@@ -142,6 +142,9 @@ const (
 	Lookups_Fills_FullMethodName       = "/countinghouse.feed.v1.Lookups/Fills"
 	Lookups_Trades_FullMethodName      = "/countinghouse.feed.v1.Lookups/Trades"
 	Lookups_OrderEvents_FullMethodName = "/countinghouse.feed.v1.Lookups/OrderEvents"
+	Lookups_Holdings_FullMethodName    = "/countinghouse.feed.v1.Lookups/Holdings"
+	Lookups_Depth_FullMethodName       = "/countinghouse.feed.v1.Lookups/Depth"
+	Lookups_Present_FullMethodName     = "/countinghouse.feed.v1.Lookups/Present"
 )
 
 // LookupsClient is the client API for Lookups service.
@@ -160,6 +163,13 @@ type LookupsClient interface {
 	Trades(ctx context.Context, in *TradesRequest, opts ...grpc.CallOption) (*Page, error)
 	// OrderEvents finds all events that name an order, including its trades and rejections.
 	OrderEvents(ctx context.Context, in *OrderEventsRequest, opts ...grpc.CallOption) (*Page, error)
+	// Holdings gives the balances and positions that were last stated for an account.
+	Holdings(ctx context.Context, in *HoldingsRequest, opts ...grpc.CallOption) (*HoldingsResponse, error)
+	// Depth gives the best price levels of an instrument's book. It is not for traders.
+	Depth(ctx context.Context, in *DepthRequest, opts ...grpc.CallOption) (*DepthResponse, error)
+	// Present sends all open orders, balances and positions of one cluster, as they were after one transaction. An engine restarts from
+	// it. The answer is whole only if the stream ends without an error. Over HTTP it is one JSON object.
+	Present(ctx context.Context, in *PresentRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[PresentPart], error)
 }
 
 type lookupsClient struct {
@@ -200,6 +210,45 @@ func (c *lookupsClient) OrderEvents(ctx context.Context, in *OrderEventsRequest,
 	return out, nil
 }
 
+func (c *lookupsClient) Holdings(ctx context.Context, in *HoldingsRequest, opts ...grpc.CallOption) (*HoldingsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(HoldingsResponse)
+	err := c.cc.Invoke(ctx, Lookups_Holdings_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *lookupsClient) Depth(ctx context.Context, in *DepthRequest, opts ...grpc.CallOption) (*DepthResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DepthResponse)
+	err := c.cc.Invoke(ctx, Lookups_Depth_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *lookupsClient) Present(ctx context.Context, in *PresentRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[PresentPart], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Lookups_ServiceDesc.Streams[0], Lookups_Present_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[PresentRequest, PresentPart]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Lookups_PresentClient = grpc.ServerStreamingClient[PresentPart]
+
 // LookupsServer is the server API for Lookups service.
 // All implementations must embed UnimplementedLookupsServer
 // for forward compatibility.
@@ -216,6 +265,13 @@ type LookupsServer interface {
 	Trades(context.Context, *TradesRequest) (*Page, error)
 	// OrderEvents finds all events that name an order, including its trades and rejections.
 	OrderEvents(context.Context, *OrderEventsRequest) (*Page, error)
+	// Holdings gives the balances and positions that were last stated for an account.
+	Holdings(context.Context, *HoldingsRequest) (*HoldingsResponse, error)
+	// Depth gives the best price levels of an instrument's book. It is not for traders.
+	Depth(context.Context, *DepthRequest) (*DepthResponse, error)
+	// Present sends all open orders, balances and positions of one cluster, as they were after one transaction. An engine restarts from
+	// it. The answer is whole only if the stream ends without an error. Over HTTP it is one JSON object.
+	Present(*PresentRequest, grpc.ServerStreamingServer[PresentPart]) error
 	mustEmbedUnimplementedLookupsServer()
 }
 
@@ -234,6 +290,15 @@ func (UnimplementedLookupsServer) Trades(context.Context, *TradesRequest) (*Page
 }
 func (UnimplementedLookupsServer) OrderEvents(context.Context, *OrderEventsRequest) (*Page, error) {
 	return nil, status.Error(codes.Unimplemented, "method OrderEvents not implemented")
+}
+func (UnimplementedLookupsServer) Holdings(context.Context, *HoldingsRequest) (*HoldingsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Holdings not implemented")
+}
+func (UnimplementedLookupsServer) Depth(context.Context, *DepthRequest) (*DepthResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Depth not implemented")
+}
+func (UnimplementedLookupsServer) Present(*PresentRequest, grpc.ServerStreamingServer[PresentPart]) error {
+	return status.Error(codes.Unimplemented, "method Present not implemented")
 }
 func (UnimplementedLookupsServer) mustEmbedUnimplementedLookupsServer() {}
 func (UnimplementedLookupsServer) testEmbeddedByValue()                 {}
@@ -310,6 +375,53 @@ func _Lookups_OrderEvents_Handler(srv interface{}, ctx context.Context, dec func
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Lookups_Holdings_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(HoldingsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LookupsServer).Holdings(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Lookups_Holdings_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LookupsServer).Holdings(ctx, req.(*HoldingsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Lookups_Depth_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DepthRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LookupsServer).Depth(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Lookups_Depth_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LookupsServer).Depth(ctx, req.(*DepthRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Lookups_Present_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(PresentRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(LookupsServer).Present(m, &grpc.GenericServerStream[PresentRequest, PresentPart]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Lookups_PresentServer = grpc.ServerStreamingServer[PresentPart]
+
 // Lookups_ServiceDesc is the grpc.ServiceDesc for Lookups service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -329,7 +441,21 @@ var Lookups_ServiceDesc = grpc.ServiceDesc{
 			MethodName: "OrderEvents",
 			Handler:    _Lookups_OrderEvents_Handler,
 		},
+		{
+			MethodName: "Holdings",
+			Handler:    _Lookups_Holdings_Handler,
+		},
+		{
+			MethodName: "Depth",
+			Handler:    _Lookups_Depth_Handler,
+		},
 	},
-	Streams:  []grpc.StreamDesc{},
+	Streams: []grpc.StreamDesc{
+		{
+			StreamName:    "Present",
+			Handler:       _Lookups_Present_Handler,
+			ServerStreams: true,
+		},
+	},
 	Metadata: "feedpb/feed.proto",
 }

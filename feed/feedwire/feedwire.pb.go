@@ -11,66 +11,80 @@ import (
 
 // Decoder holds the blocks from which messages are allocated. The zero value is ready.
 type Decoder struct {
-	Texts                        wire.Texts
-	Unknown                      wire.Unknown // the last such field
-	KeysMax                      int          // unless it is 0, a map drops further keys
-	ofPageFoundHolders           wire.Slab[*feedpb.Found]
-	ofPageFound                  wire.Slab[feedpb.Found]
-	ofPageTrimmedHolders         wire.Slab[*feedpb.Trimmed]
-	ofPageTrimmed                wire.Slab[feedpb.Trimmed]
-	ofFoundEvent                 wire.Slab[feedpb.Event]
-	ofFoundBust                  wire.Slab[feedpb.Event]
-	ofEventTradeHolders          wire.Slab[feedpb.Event_Trade]
-	ofEventTrade                 wire.Slab[feedpb.Trade]
-	ofEventOrderHolders          wire.Slab[feedpb.Event_Order]
-	ofEventOrder                 wire.Slab[feedpb.Order]
-	ofEventTriggerHolders        wire.Slab[feedpb.Event_Trigger]
-	ofEventTrigger               wire.Slab[feedpb.Order]
-	ofEventAmendHolders          wire.Slab[feedpb.Event_Amend]
-	ofEventAmend                 wire.Slab[feedpb.Amend]
-	ofEventCancelHolders         wire.Slab[feedpb.Event_Cancel]
-	ofEventCancel                wire.Slab[feedpb.Cancel]
-	ofEventAccountUpdateHolders  wire.Slab[feedpb.Event_AccountUpdate]
-	ofEventAccountUpdate         wire.Slab[feedpb.AccountUpdate]
-	ofEventAccountOpenedHolders  wire.Slab[feedpb.Event_AccountOpened]
-	ofEventAccountOpened         wire.Slab[feedpb.AccountOpened]
-	ofEventDepositHolders        wire.Slab[feedpb.Event_Deposit]
-	ofEventDeposit               wire.Slab[feedpb.Transfer]
-	ofEventWithdrawalHolders     wire.Slab[feedpb.Event_Withdrawal]
-	ofEventWithdrawal            wire.Slab[feedpb.Transfer]
-	ofEventRestrictionHolders    wire.Slab[feedpb.Event_Restriction]
-	ofEventRestriction           wire.Slab[feedpb.Restriction]
-	ofEventListingHolders        wire.Slab[feedpb.Event_Listing]
-	ofEventListing               wire.Slab[feedpb.Listing]
-	ofEventTradingStateHolders   wire.Slab[feedpb.Event_TradingState]
-	ofEventTradingState          wire.Slab[feedpb.TradingState]
-	ofEventSettlementHolders     wire.Slab[feedpb.Event_Settlement]
-	ofEventSettlement            wire.Slab[feedpb.Settlement]
-	ofEventCountdownHolders      wire.Slab[feedpb.Event_Countdown]
-	ofEventCountdown             wire.Slab[feedpb.Countdown]
-	ofEventBustHolders           wire.Slab[feedpb.Event_Bust]
-	ofEventBust                  wire.Slab[feedpb.Trade]
-	ofEventAdjustmentHolders     wire.Slab[feedpb.Event_Adjustment]
-	ofEventAdjustment            wire.Slab[feedpb.Adjustment]
-	ofEventRejectionHolders      wire.Slab[feedpb.Event_Rejection]
-	ofEventRejection             wire.Slab[feedpb.Rejection]
-	ofEventActHolders            wire.Slab[feedpb.Event_Act]
-	ofEventAct                   wire.Slab[feedpb.Act]
-	ofEventBalanceHolders        wire.Slab[feedpb.Event_Balance]
-	ofEventBalance               wire.Slab[feedpb.Balance]
-	ofEventOtherHolders          wire.Slab[feedpb.Event_Other]
-	ofEventOther                 wire.Slab[feedpb.Other]
-	ofAccountUpdateAssetsHolders wire.Slab[*feedpb.AssetBalance]
-	ofAccountUpdateAssets        wire.Slab[feedpb.AssetBalance]
-	ofTransactionEventsHolders   wire.Slab[*feedpb.Event]
-	ofTransactionEvents          wire.Slab[feedpb.Event]
-	ofTransactionAct             wire.Slab[feedpb.Act]
-	ofTransactionBatch           wire.Slab[feedpb.Batch]
-	ofTransactionAbsent          wire.Slab[feedpb.Absent]
-	ofBatchTransactionsHolders   wire.Slab[*feedpb.Transaction]
-	ofBatchTransactions          wire.Slab[feedpb.Transaction]
-	ofAbsentClustersHolders      wire.Slab[*feedpb.Absence]
-	ofAbsentClusters             wire.Slab[feedpb.Absence]
+	Texts                              wire.Texts
+	Unknown                            wire.Unknown // the last such field
+	KeysMax                            int          // unless it is 0, a map drops further keys
+	ofPageFoundHolders                 wire.Slab[*feedpb.Found]
+	ofPageFound                        wire.Slab[feedpb.Found]
+	ofPageTrimmedHolders               wire.Slab[*feedpb.Trimmed]
+	ofPageTrimmed                      wire.Slab[feedpb.Trimmed]
+	ofFoundEvent                       wire.Slab[feedpb.Event]
+	ofFoundBust                        wire.Slab[feedpb.Event]
+	ofEventTradeHolders                wire.Slab[feedpb.Event_Trade]
+	ofEventTrade                       wire.Slab[feedpb.Trade]
+	ofEventOrderHolders                wire.Slab[feedpb.Event_Order]
+	ofEventOrder                       wire.Slab[feedpb.Order]
+	ofEventTriggerHolders              wire.Slab[feedpb.Event_Trigger]
+	ofEventTrigger                     wire.Slab[feedpb.Order]
+	ofEventAmendHolders                wire.Slab[feedpb.Event_Amend]
+	ofEventAmend                       wire.Slab[feedpb.Amend]
+	ofEventCancelHolders               wire.Slab[feedpb.Event_Cancel]
+	ofEventCancel                      wire.Slab[feedpb.Cancel]
+	ofEventAccountUpdateHolders        wire.Slab[feedpb.Event_AccountUpdate]
+	ofEventAccountUpdate               wire.Slab[feedpb.AccountUpdate]
+	ofEventAccountOpenedHolders        wire.Slab[feedpb.Event_AccountOpened]
+	ofEventAccountOpened               wire.Slab[feedpb.AccountOpened]
+	ofEventDepositHolders              wire.Slab[feedpb.Event_Deposit]
+	ofEventDeposit                     wire.Slab[feedpb.Transfer]
+	ofEventWithdrawalHolders           wire.Slab[feedpb.Event_Withdrawal]
+	ofEventWithdrawal                  wire.Slab[feedpb.Transfer]
+	ofEventRestrictionHolders          wire.Slab[feedpb.Event_Restriction]
+	ofEventRestriction                 wire.Slab[feedpb.Restriction]
+	ofEventListingHolders              wire.Slab[feedpb.Event_Listing]
+	ofEventListing                     wire.Slab[feedpb.Listing]
+	ofEventTradingStateHolders         wire.Slab[feedpb.Event_TradingState]
+	ofEventTradingState                wire.Slab[feedpb.TradingState]
+	ofEventSettlementHolders           wire.Slab[feedpb.Event_Settlement]
+	ofEventSettlement                  wire.Slab[feedpb.Settlement]
+	ofEventCountdownHolders            wire.Slab[feedpb.Event_Countdown]
+	ofEventCountdown                   wire.Slab[feedpb.Countdown]
+	ofEventBustHolders                 wire.Slab[feedpb.Event_Bust]
+	ofEventBust                        wire.Slab[feedpb.Trade]
+	ofEventAdjustmentHolders           wire.Slab[feedpb.Event_Adjustment]
+	ofEventAdjustment                  wire.Slab[feedpb.Adjustment]
+	ofEventRejectionHolders            wire.Slab[feedpb.Event_Rejection]
+	ofEventRejection                   wire.Slab[feedpb.Rejection]
+	ofEventActHolders                  wire.Slab[feedpb.Event_Act]
+	ofEventAct                         wire.Slab[feedpb.Act]
+	ofEventBalanceHolders              wire.Slab[feedpb.Event_Balance]
+	ofEventBalance                     wire.Slab[feedpb.Balance]
+	ofEventOtherHolders                wire.Slab[feedpb.Event_Other]
+	ofEventOther                       wire.Slab[feedpb.Other]
+	ofAccountUpdateAssetsHolders       wire.Slab[*feedpb.AssetBalance]
+	ofAccountUpdateAssets              wire.Slab[feedpb.AssetBalance]
+	ofHoldingsResponseBalancesHolders  wire.Slab[*feedpb.HeldBalance]
+	ofHoldingsResponseBalances         wire.Slab[feedpb.HeldBalance]
+	ofHoldingsResponsePositionsHolders wire.Slab[*feedpb.HeldPosition]
+	ofHoldingsResponsePositions        wire.Slab[feedpb.HeldPosition]
+	ofDepthResponseBidsHolders         wire.Slab[*feedpb.DepthLevel]
+	ofDepthResponseBids                wire.Slab[feedpb.DepthLevel]
+	ofDepthResponseAsksHolders         wire.Slab[*feedpb.DepthLevel]
+	ofDepthResponseAsks                wire.Slab[feedpb.DepthLevel]
+	ofPresentPartOrdersHolders         wire.Slab[*feedpb.OrderState]
+	ofPresentPartOrders                wire.Slab[feedpb.OrderState]
+	ofPresentPartBalancesHolders       wire.Slab[*feedpb.HeldBalance]
+	ofPresentPartBalances              wire.Slab[feedpb.HeldBalance]
+	ofPresentPartPositionsHolders      wire.Slab[*feedpb.HeldPosition]
+	ofPresentPartPositions             wire.Slab[feedpb.HeldPosition]
+	ofTransactionEventsHolders         wire.Slab[*feedpb.Event]
+	ofTransactionEvents                wire.Slab[feedpb.Event]
+	ofTransactionAct                   wire.Slab[feedpb.Act]
+	ofTransactionBatch                 wire.Slab[feedpb.Batch]
+	ofTransactionAbsent                wire.Slab[feedpb.Absent]
+	ofBatchTransactionsHolders         wire.Slab[*feedpb.Transaction]
+	ofBatchTransactions                wire.Slab[feedpb.Transaction]
+	ofAbsentClustersHolders            wire.Slab[*feedpb.Absence]
+	ofAbsentClusters                   wire.Slab[feedpb.Absence]
 }
 
 // Page merges an encoded message into m.
@@ -875,6 +889,211 @@ func (d *Decoder) Trimmed(r wire.Reader, m *feedpb.Trimmed) error {
 		case 3<<3 | wire.Delimited:
 			m.Lake = r.Text(&d.Texts, "lake")
 		case 4<<3 | wire.Delimited:
+			m.Cluster = r.Text(&d.Texts, "cluster")
+		default:
+			d.Unknown = r.KeepUnknown(m)
+		}
+	}
+	return r.Err
+}
+
+// HoldingsResponse merges an encoded message into m.
+func (d *Decoder) HoldingsResponse(r wire.Reader, m *feedpb.HoldingsResponse) error {
+	for r.Next() {
+		switch r.Tag {
+		case 1<<3 | wire.Delimited:
+			next := d.ofHoldingsResponseBalances.New()
+			m.Balances = d.ofHoldingsResponseBalancesHolders.Append(m.Balances, next)
+			r.Err = d.HeldBalance(r.Inner(), next)
+		case 2<<3 | wire.Delimited:
+			next := d.ofHoldingsResponsePositions.New()
+			m.Positions = d.ofHoldingsResponsePositionsHolders.Append(m.Positions, next)
+			r.Err = d.HeldPosition(r.Inner(), next)
+		default:
+			d.Unknown = r.KeepUnknown(m)
+		}
+	}
+	return r.Err
+}
+
+// HeldBalance merges an encoded message into m.
+func (d *Decoder) HeldBalance(r wire.Reader, m *feedpb.HeldBalance) error {
+	for r.Next() {
+		switch r.Tag {
+		case 1<<3 | wire.Delimited:
+			m.Account = r.Text(&d.Texts, "account")
+		case 2<<3 | wire.Delimited:
+			m.Asset = r.Text(&d.Texts, "asset")
+		case 3<<3 | wire.Delimited:
+			m.Total = r.Text(&d.Texts, "total")
+		case 4<<3 | wire.Delimited:
+			m.Locked = r.Text(&d.Texts, "locked")
+		case 5<<3 | wire.Delimited:
+			m.AccountText = r.Text(&d.Texts, "account_text")
+		case 6<<3 | wire.Delimited:
+			m.Cluster = r.Text(&d.Texts, "cluster")
+		default:
+			d.Unknown = r.KeepUnknown(m)
+		}
+	}
+	return r.Err
+}
+
+// HeldPosition merges an encoded message into m.
+func (d *Decoder) HeldPosition(r wire.Reader, m *feedpb.HeldPosition) error {
+	for r.Next() {
+		switch r.Tag {
+		case 1<<3 | wire.Delimited:
+			m.Account = r.Text(&d.Texts, "account")
+		case 2<<3 | wire.Delimited:
+			m.Instrument = r.Text(&d.Texts, "instrument")
+		case 3<<3 | wire.Delimited:
+			m.Long = r.Text(&d.Texts, "long")
+		case 4<<3 | wire.Delimited:
+			m.Short = r.Text(&d.Texts, "short")
+		case 5<<3 | wire.Delimited:
+			m.Realised = r.Text(&d.Texts, "realised")
+		case 6<<3 | wire.Delimited:
+			m.Fees = r.Text(&d.Texts, "fees")
+		case 7<<3 | wire.Delimited:
+			m.AccountText = r.Text(&d.Texts, "account_text")
+		case 8<<3 | wire.Delimited:
+			m.Cluster = r.Text(&d.Texts, "cluster")
+		default:
+			d.Unknown = r.KeepUnknown(m)
+		}
+	}
+	return r.Err
+}
+
+// DepthResponse merges an encoded message into m.
+func (d *Decoder) DepthResponse(r wire.Reader, m *feedpb.DepthResponse) error {
+	for r.Next() {
+		switch r.Tag {
+		case 1<<3 | wire.Delimited:
+			next := d.ofDepthResponseBids.New()
+			m.Bids = d.ofDepthResponseBidsHolders.Append(m.Bids, next)
+			r.Err = d.DepthLevel(r.Inner(), next)
+		case 2<<3 | wire.Delimited:
+			next := d.ofDepthResponseAsks.New()
+			m.Asks = d.ofDepthResponseAsksHolders.Append(m.Asks, next)
+			r.Err = d.DepthLevel(r.Inner(), next)
+		case 3<<3 | wire.Delimited:
+			m.Cluster = r.Text(&d.Texts, "cluster")
+		default:
+			d.Unknown = r.KeepUnknown(m)
+		}
+	}
+	return r.Err
+}
+
+// DepthLevel merges an encoded message into m.
+func (d *Decoder) DepthLevel(r wire.Reader, m *feedpb.DepthLevel) error {
+	for r.Next() {
+		switch r.Tag {
+		case 1<<3 | wire.Delimited:
+			m.Price = r.Text(&d.Texts, "price")
+		case 2<<3 | wire.Delimited:
+			m.Quantity = r.Text(&d.Texts, "quantity")
+		case 3<<3 | wire.Delimited:
+			m.HiddenQuantity = r.Text(&d.Texts, "hidden_quantity")
+		case 4<<3 | wire.Varint:
+			m.Orders = uint32(r.Value)
+		default:
+			d.Unknown = r.KeepUnknown(m)
+		}
+	}
+	return r.Err
+}
+
+// PresentPart merges an encoded message into m.
+func (d *Decoder) PresentPart(r wire.Reader, m *feedpb.PresentPart) error {
+	for r.Next() {
+		switch r.Tag {
+		case 1<<3 | wire.Varint:
+			m.Sequence = uint64(r.Value)
+		case 2<<3 | wire.Delimited:
+			m.After = r.Text(&d.Texts, "after")
+		case 3<<3 | wire.Delimited:
+			m.Cluster = r.Text(&d.Texts, "cluster")
+		case 4<<3 | wire.Delimited:
+			next := d.ofPresentPartOrders.New()
+			m.Orders = d.ofPresentPartOrdersHolders.Append(m.Orders, next)
+			r.Err = d.OrderState(r.Inner(), next)
+		case 5<<3 | wire.Delimited:
+			next := d.ofPresentPartBalances.New()
+			m.Balances = d.ofPresentPartBalancesHolders.Append(m.Balances, next)
+			r.Err = d.HeldBalance(r.Inner(), next)
+		case 6<<3 | wire.Delimited:
+			next := d.ofPresentPartPositions.New()
+			m.Positions = d.ofPresentPartPositionsHolders.Append(m.Positions, next)
+			r.Err = d.HeldPosition(r.Inner(), next)
+		default:
+			d.Unknown = r.KeepUnknown(m)
+		}
+	}
+	return r.Err
+}
+
+// OrderState merges an encoded message into m.
+func (d *Decoder) OrderState(r wire.Reader, m *feedpb.OrderState) error {
+	for r.Next() {
+		switch r.Tag {
+		case 1<<3 | wire.Delimited:
+			m.OrderId = r.Text(&d.Texts, "order_id")
+		case 2<<3 | wire.Delimited:
+			m.Instrument = r.Text(&d.Texts, "instrument")
+		case 3<<3 | wire.Delimited:
+			m.Account = r.Text(&d.Texts, "account")
+		case 4<<3 | wire.Delimited:
+			m.ClientOrderId = r.Text(&d.Texts, "client_order_id")
+		case 5<<3 | wire.Varint:
+			m.Side = feedpb.Side(r.Value)
+		case 6<<3 | wire.Delimited:
+			m.Price = r.Text(&d.Texts, "price")
+		case 7<<3 | wire.Delimited:
+			m.Quantity = r.Text(&d.Texts, "quantity")
+		case 8<<3 | wire.Delimited:
+			m.FilledQuantity = r.Text(&d.Texts, "filled_quantity")
+		case 9<<3 | wire.Delimited:
+			m.RemainingQuantity = r.Text(&d.Texts, "remaining_quantity")
+		case 10<<3 | wire.Delimited:
+			m.AveragePrice = r.Text(&d.Texts, "average_price")
+		case 11<<3 | wire.Delimited:
+			m.Status = r.Text(&d.Texts, "status")
+		case 12<<3 | wire.Varint:
+			m.Time = int64(r.Value)
+		case 13<<3 | wire.Varint:
+			m.GlobalSeq = uint64(r.Value)
+		case 14<<3 | wire.Varint:
+			m.QueueSeq = uint64(r.Value)
+		case 15<<3 | wire.Varint:
+			m.RemainingVolume = int64(r.Value)
+		case 16<<3 | wire.Varint:
+			m.Kind = feedpb.Kind(r.Value)
+		case 17<<3 | wire.Varint:
+			m.TimeInForce = feedpb.TimeInForce(r.Value)
+		case 18<<3 | wire.Varint:
+			m.Offset = feedpb.Offset(r.Value)
+		case 19<<3 | wire.Varint:
+			m.Trigger = feedpb.Trigger(r.Value)
+		case 20<<3 | wire.Delimited:
+			m.TriggerPrice = r.Text(&d.Texts, "trigger_price")
+		case 21<<3 | wire.Varint:
+			m.ValidUntil = uint32(r.Value)
+		case 22<<3 | wire.Delimited:
+			m.DisplayQuantity = r.Text(&d.Texts, "display_quantity")
+		case 23<<3 | wire.Delimited:
+			m.Fields = r.Entry(&d.Texts, m.Fields, d.KeysMax, "fields")
+		case 24<<3 | wire.Delimited:
+			m.Data = d.Texts.Bytes(r.Body())
+		case 25<<3 | wire.Delimited:
+			m.OrderText = r.Text(&d.Texts, "order_text")
+		case 26<<3 | wire.Delimited:
+			m.AccountText = r.Text(&d.Texts, "account_text")
+		case 27<<3 | wire.Delimited:
+			m.ClientOrderText = r.Text(&d.Texts, "client_order_text")
+		case 28<<3 | wire.Delimited:
 			m.Cluster = r.Text(&d.Texts, "cluster")
 		default:
 			d.Unknown = r.KeepUnknown(m)
@@ -1755,6 +1974,219 @@ func AppendTrimmed(b []byte, m *feedpb.Trimmed) []byte {
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
 
+// AppendHoldingsResponse adds the encoding of m.
+func AppendHoldingsResponse(b []byte, m *feedpb.HoldingsResponse) []byte {
+	for _, v := range m.Balances {
+		head, body := wire.Begin(b, 1)
+		b = wire.End(AppendHeldBalance(head, v), body)
+	}
+	for _, v := range m.Positions {
+		head, body := wire.Begin(b, 2)
+		b = wire.End(AppendHeldPosition(head, v), body)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendHeldBalance adds the encoding of m.
+func AppendHeldBalance(b []byte, m *feedpb.HeldBalance) []byte {
+	if len(m.Account) > 0 {
+		b = wire.AppendText(b, 1, m.Account)
+	}
+	if len(m.Asset) > 0 {
+		b = wire.AppendText(b, 2, m.Asset)
+	}
+	if len(m.Total) > 0 {
+		b = wire.AppendText(b, 3, m.Total)
+	}
+	if len(m.Locked) > 0 {
+		b = wire.AppendText(b, 4, m.Locked)
+	}
+	if len(m.AccountText) > 0 {
+		b = wire.AppendText(b, 5, m.AccountText)
+	}
+	if len(m.Cluster) > 0 {
+		b = wire.AppendText(b, 6, m.Cluster)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendHeldPosition adds the encoding of m.
+func AppendHeldPosition(b []byte, m *feedpb.HeldPosition) []byte {
+	if len(m.Account) > 0 {
+		b = wire.AppendText(b, 1, m.Account)
+	}
+	if len(m.Instrument) > 0 {
+		b = wire.AppendText(b, 2, m.Instrument)
+	}
+	if len(m.Long) > 0 {
+		b = wire.AppendText(b, 3, m.Long)
+	}
+	if len(m.Short) > 0 {
+		b = wire.AppendText(b, 4, m.Short)
+	}
+	if len(m.Realised) > 0 {
+		b = wire.AppendText(b, 5, m.Realised)
+	}
+	if len(m.Fees) > 0 {
+		b = wire.AppendText(b, 6, m.Fees)
+	}
+	if len(m.AccountText) > 0 {
+		b = wire.AppendText(b, 7, m.AccountText)
+	}
+	if len(m.Cluster) > 0 {
+		b = wire.AppendText(b, 8, m.Cluster)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendDepthResponse adds the encoding of m.
+func AppendDepthResponse(b []byte, m *feedpb.DepthResponse) []byte {
+	for _, v := range m.Bids {
+		head, body := wire.Begin(b, 1)
+		b = wire.End(AppendDepthLevel(head, v), body)
+	}
+	for _, v := range m.Asks {
+		head, body := wire.Begin(b, 2)
+		b = wire.End(AppendDepthLevel(head, v), body)
+	}
+	if len(m.Cluster) > 0 {
+		b = wire.AppendText(b, 3, m.Cluster)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendDepthLevel adds the encoding of m.
+func AppendDepthLevel(b []byte, m *feedpb.DepthLevel) []byte {
+	if len(m.Price) > 0 {
+		b = wire.AppendText(b, 1, m.Price)
+	}
+	if len(m.Quantity) > 0 {
+		b = wire.AppendText(b, 2, m.Quantity)
+	}
+	if len(m.HiddenQuantity) > 0 {
+		b = wire.AppendText(b, 3, m.HiddenQuantity)
+	}
+	if m.Orders != 0 {
+		b = wire.AppendVarint(b, 4, uint64(m.Orders))
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendPresentPart adds the encoding of m.
+func AppendPresentPart(b []byte, m *feedpb.PresentPart) []byte {
+	if m.Sequence != 0 {
+		b = wire.AppendVarint(b, 1, uint64(m.Sequence))
+	}
+	if len(m.After) > 0 {
+		b = wire.AppendText(b, 2, m.After)
+	}
+	if len(m.Cluster) > 0 {
+		b = wire.AppendText(b, 3, m.Cluster)
+	}
+	for _, v := range m.Orders {
+		head, body := wire.Begin(b, 4)
+		b = wire.End(AppendOrderState(head, v), body)
+	}
+	for _, v := range m.Balances {
+		head, body := wire.Begin(b, 5)
+		b = wire.End(AppendHeldBalance(head, v), body)
+	}
+	for _, v := range m.Positions {
+		head, body := wire.Begin(b, 6)
+		b = wire.End(AppendHeldPosition(head, v), body)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendOrderState adds the encoding of m.
+func AppendOrderState(b []byte, m *feedpb.OrderState) []byte {
+	if len(m.OrderId) > 0 {
+		b = wire.AppendText(b, 1, m.OrderId)
+	}
+	if len(m.Instrument) > 0 {
+		b = wire.AppendText(b, 2, m.Instrument)
+	}
+	if len(m.Account) > 0 {
+		b = wire.AppendText(b, 3, m.Account)
+	}
+	if len(m.ClientOrderId) > 0 {
+		b = wire.AppendText(b, 4, m.ClientOrderId)
+	}
+	if m.Side != 0 {
+		b = wire.AppendVarint(b, 5, uint64(m.Side))
+	}
+	if len(m.Price) > 0 {
+		b = wire.AppendText(b, 6, m.Price)
+	}
+	if len(m.Quantity) > 0 {
+		b = wire.AppendText(b, 7, m.Quantity)
+	}
+	if len(m.FilledQuantity) > 0 {
+		b = wire.AppendText(b, 8, m.FilledQuantity)
+	}
+	if len(m.RemainingQuantity) > 0 {
+		b = wire.AppendText(b, 9, m.RemainingQuantity)
+	}
+	if len(m.AveragePrice) > 0 {
+		b = wire.AppendText(b, 10, m.AveragePrice)
+	}
+	if len(m.Status) > 0 {
+		b = wire.AppendText(b, 11, m.Status)
+	}
+	if m.Time != 0 {
+		b = wire.AppendVarint(b, 12, uint64(m.Time))
+	}
+	if m.GlobalSeq != 0 {
+		b = wire.AppendVarint(b, 13, uint64(m.GlobalSeq))
+	}
+	if m.QueueSeq != 0 {
+		b = wire.AppendVarint(b, 14, uint64(m.QueueSeq))
+	}
+	if m.RemainingVolume != 0 {
+		b = wire.AppendVarint(b, 15, uint64(m.RemainingVolume))
+	}
+	if m.Kind != 0 {
+		b = wire.AppendVarint(b, 16, uint64(m.Kind))
+	}
+	if m.TimeInForce != 0 {
+		b = wire.AppendVarint(b, 17, uint64(m.TimeInForce))
+	}
+	if m.Offset != 0 {
+		b = wire.AppendVarint(b, 18, uint64(m.Offset))
+	}
+	if m.Trigger != 0 {
+		b = wire.AppendVarint(b, 19, uint64(m.Trigger))
+	}
+	if len(m.TriggerPrice) > 0 {
+		b = wire.AppendText(b, 20, m.TriggerPrice)
+	}
+	if m.ValidUntil != 0 {
+		b = wire.AppendVarint(b, 21, uint64(m.ValidUntil))
+	}
+	if len(m.DisplayQuantity) > 0 {
+		b = wire.AppendText(b, 22, m.DisplayQuantity)
+	}
+	if len(m.Fields) > 0 {
+		b = wire.AppendMap(b, 23, m.Fields)
+	}
+	if len(m.Data) > 0 {
+		b = wire.AppendBytes(b, 24, m.Data)
+	}
+	if len(m.OrderText) > 0 {
+		b = wire.AppendText(b, 25, m.OrderText)
+	}
+	if len(m.AccountText) > 0 {
+		b = wire.AppendText(b, 26, m.AccountText)
+	}
+	if len(m.ClientOrderText) > 0 {
+		b = wire.AppendText(b, 27, m.ClientOrderText)
+	}
+	if len(m.Cluster) > 0 {
+		b = wire.AppendText(b, 28, m.Cluster)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
 // AppendTransaction adds the encoding of m.
 func AppendTransaction(b []byte, m *feedpb.Transaction) []byte {
 	if len(m.Position) > 0 {
@@ -2471,6 +2903,183 @@ func AppendTrimmedJSON(b []byte, m *feedpb.Trimmed) []byte {
 	b = append(wire.JSONInt(b, m.Time), ',')
 	b = append(b, `"lake":`...)
 	b = append(wire.JSONText(b, m.Lake), ',')
+	b = append(b, `"cluster":`...)
+	b = append(wire.JSONText(b, m.Cluster), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendHoldingsResponseJSON adds m as JSON, with its default values.
+func AppendHoldingsResponseJSON(b []byte, m *feedpb.HoldingsResponse) []byte {
+	b = append(b, '{')
+	b = append(b, `"balances":[`...)
+	for _, v := range m.Balances {
+		b = append(AppendHeldBalanceJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
+	b = append(b, `"positions":[`...)
+	for _, v := range m.Positions {
+		b = append(AppendHeldPositionJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendHeldBalanceJSON adds m as JSON, with its default values.
+func AppendHeldBalanceJSON(b []byte, m *feedpb.HeldBalance) []byte {
+	b = append(b, '{')
+	b = append(b, `"account":`...)
+	b = append(wire.JSONText(b, m.Account), ',')
+	b = append(b, `"asset":`...)
+	b = append(wire.JSONText(b, m.Asset), ',')
+	b = append(b, `"total":`...)
+	b = append(wire.JSONText(b, m.Total), ',')
+	b = append(b, `"locked":`...)
+	b = append(wire.JSONText(b, m.Locked), ',')
+	b = append(b, `"accountText":`...)
+	b = append(wire.JSONText(b, m.AccountText), ',')
+	b = append(b, `"cluster":`...)
+	b = append(wire.JSONText(b, m.Cluster), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendHeldPositionJSON adds m as JSON, with its default values.
+func AppendHeldPositionJSON(b []byte, m *feedpb.HeldPosition) []byte {
+	b = append(b, '{')
+	b = append(b, `"account":`...)
+	b = append(wire.JSONText(b, m.Account), ',')
+	b = append(b, `"instrument":`...)
+	b = append(wire.JSONText(b, m.Instrument), ',')
+	b = append(b, `"long":`...)
+	b = append(wire.JSONText(b, m.Long), ',')
+	b = append(b, `"short":`...)
+	b = append(wire.JSONText(b, m.Short), ',')
+	b = append(b, `"realised":`...)
+	b = append(wire.JSONText(b, m.Realised), ',')
+	b = append(b, `"fees":`...)
+	b = append(wire.JSONText(b, m.Fees), ',')
+	b = append(b, `"accountText":`...)
+	b = append(wire.JSONText(b, m.AccountText), ',')
+	b = append(b, `"cluster":`...)
+	b = append(wire.JSONText(b, m.Cluster), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendDepthResponseJSON adds m as JSON, with its default values.
+func AppendDepthResponseJSON(b []byte, m *feedpb.DepthResponse) []byte {
+	b = append(b, '{')
+	b = append(b, `"bids":[`...)
+	for _, v := range m.Bids {
+		b = append(AppendDepthLevelJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
+	b = append(b, `"asks":[`...)
+	for _, v := range m.Asks {
+		b = append(AppendDepthLevelJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
+	b = append(b, `"cluster":`...)
+	b = append(wire.JSONText(b, m.Cluster), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendDepthLevelJSON adds m as JSON, with its default values.
+func AppendDepthLevelJSON(b []byte, m *feedpb.DepthLevel) []byte {
+	b = append(b, '{')
+	b = append(b, `"price":`...)
+	b = append(wire.JSONText(b, m.Price), ',')
+	b = append(b, `"quantity":`...)
+	b = append(wire.JSONText(b, m.Quantity), ',')
+	b = append(b, `"hiddenQuantity":`...)
+	b = append(wire.JSONText(b, m.HiddenQuantity), ',')
+	b = append(b, `"orders":`...)
+	b = append(strconv.AppendUint(b, uint64(m.Orders), 10), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendPresentPartJSON adds m as JSON, with its default values.
+func AppendPresentPartJSON(b []byte, m *feedpb.PresentPart) []byte {
+	b = append(b, '{')
+	b = append(b, `"sequence":`...)
+	b = append(wire.JSONUint(b, m.Sequence), ',')
+	b = append(b, `"after":`...)
+	b = append(wire.JSONText(b, m.After), ',')
+	b = append(b, `"cluster":`...)
+	b = append(wire.JSONText(b, m.Cluster), ',')
+	b = append(b, `"orders":[`...)
+	for _, v := range m.Orders {
+		b = append(AppendOrderStateJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
+	b = append(b, `"balances":[`...)
+	for _, v := range m.Balances {
+		b = append(AppendHeldBalanceJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
+	b = append(b, `"positions":[`...)
+	for _, v := range m.Positions {
+		b = append(AppendHeldPositionJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendOrderStateJSON adds m as JSON, with its default values.
+func AppendOrderStateJSON(b []byte, m *feedpb.OrderState) []byte {
+	b = append(b, '{')
+	b = append(b, `"orderId":`...)
+	b = append(wire.JSONText(b, m.OrderId), ',')
+	b = append(b, `"instrument":`...)
+	b = append(wire.JSONText(b, m.Instrument), ',')
+	b = append(b, `"account":`...)
+	b = append(wire.JSONText(b, m.Account), ',')
+	b = append(b, `"clientOrderId":`...)
+	b = append(wire.JSONText(b, m.ClientOrderId), ',')
+	b = append(b, `"side":`...)
+	b = append(wire.JSONEnum(b, int32(m.Side), feedpb.Side_name), ',')
+	b = append(b, `"price":`...)
+	b = append(wire.JSONText(b, m.Price), ',')
+	b = append(b, `"quantity":`...)
+	b = append(wire.JSONText(b, m.Quantity), ',')
+	b = append(b, `"filledQuantity":`...)
+	b = append(wire.JSONText(b, m.FilledQuantity), ',')
+	b = append(b, `"remainingQuantity":`...)
+	b = append(wire.JSONText(b, m.RemainingQuantity), ',')
+	b = append(b, `"averagePrice":`...)
+	b = append(wire.JSONText(b, m.AveragePrice), ',')
+	b = append(b, `"status":`...)
+	b = append(wire.JSONText(b, m.Status), ',')
+	b = append(b, `"time":`...)
+	b = append(wire.JSONInt(b, m.Time), ',')
+	b = append(b, `"globalSeq":`...)
+	b = append(wire.JSONUint(b, m.GlobalSeq), ',')
+	b = append(b, `"queueSeq":`...)
+	b = append(wire.JSONUint(b, m.QueueSeq), ',')
+	b = append(b, `"remainingVolume":`...)
+	b = append(wire.JSONInt(b, m.RemainingVolume), ',')
+	b = append(b, `"kind":`...)
+	b = append(wire.JSONEnum(b, int32(m.Kind), feedpb.Kind_name), ',')
+	b = append(b, `"timeInForce":`...)
+	b = append(wire.JSONEnum(b, int32(m.TimeInForce), feedpb.TimeInForce_name), ',')
+	b = append(b, `"offset":`...)
+	b = append(wire.JSONEnum(b, int32(m.Offset), feedpb.Offset_name), ',')
+	b = append(b, `"trigger":`...)
+	b = append(wire.JSONEnum(b, int32(m.Trigger), feedpb.Trigger_name), ',')
+	b = append(b, `"triggerPrice":`...)
+	b = append(wire.JSONText(b, m.TriggerPrice), ',')
+	b = append(b, `"validUntil":`...)
+	b = append(strconv.AppendUint(b, uint64(m.ValidUntil), 10), ',')
+	b = append(b, `"displayQuantity":`...)
+	b = append(wire.JSONText(b, m.DisplayQuantity), ',')
+	b = append(b, `"fields":`...)
+	b = append(wire.JSONMap(b, m.Fields), ',')
+	b = append(b, `"data":`...)
+	b = append(wire.JSONBytes(b, m.Data), ',')
+	b = append(b, `"orderText":`...)
+	b = append(wire.JSONText(b, m.OrderText), ',')
+	b = append(b, `"accountText":`...)
+	b = append(wire.JSONText(b, m.AccountText), ',')
+	b = append(b, `"clientOrderText":`...)
+	b = append(wire.JSONText(b, m.ClientOrderText), ',')
 	b = append(b, `"cluster":`...)
 	b = append(wire.JSONText(b, m.Cluster), ',')
 	return wire.JSONClose(b, '}')
@@ -3195,6 +3804,183 @@ func AppendTrimmedProtoJSON(b []byte, m *feedpb.Trimmed) []byte {
 	b = append(wire.JSONInt(b, m.Time), ',')
 	b = append(b, `"lake":`...)
 	b = append(wire.JSONText(b, m.Lake), ',')
+	b = append(b, `"cluster":`...)
+	b = append(wire.JSONText(b, m.Cluster), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendHoldingsResponseProtoJSON adds m as JSON, with its default values.
+func AppendHoldingsResponseProtoJSON(b []byte, m *feedpb.HoldingsResponse) []byte {
+	b = append(b, '{')
+	b = append(b, `"balances":[`...)
+	for _, v := range m.Balances {
+		b = append(AppendHeldBalanceProtoJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
+	b = append(b, `"positions":[`...)
+	for _, v := range m.Positions {
+		b = append(AppendHeldPositionProtoJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendHeldBalanceProtoJSON adds m as JSON, with its default values.
+func AppendHeldBalanceProtoJSON(b []byte, m *feedpb.HeldBalance) []byte {
+	b = append(b, '{')
+	b = append(b, `"account":`...)
+	b = append(wire.JSONText(b, m.Account), ',')
+	b = append(b, `"asset":`...)
+	b = append(wire.JSONText(b, m.Asset), ',')
+	b = append(b, `"total":`...)
+	b = append(wire.JSONText(b, m.Total), ',')
+	b = append(b, `"locked":`...)
+	b = append(wire.JSONText(b, m.Locked), ',')
+	b = append(b, `"account_text":`...)
+	b = append(wire.JSONText(b, m.AccountText), ',')
+	b = append(b, `"cluster":`...)
+	b = append(wire.JSONText(b, m.Cluster), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendHeldPositionProtoJSON adds m as JSON, with its default values.
+func AppendHeldPositionProtoJSON(b []byte, m *feedpb.HeldPosition) []byte {
+	b = append(b, '{')
+	b = append(b, `"account":`...)
+	b = append(wire.JSONText(b, m.Account), ',')
+	b = append(b, `"instrument":`...)
+	b = append(wire.JSONText(b, m.Instrument), ',')
+	b = append(b, `"long":`...)
+	b = append(wire.JSONText(b, m.Long), ',')
+	b = append(b, `"short":`...)
+	b = append(wire.JSONText(b, m.Short), ',')
+	b = append(b, `"realised":`...)
+	b = append(wire.JSONText(b, m.Realised), ',')
+	b = append(b, `"fees":`...)
+	b = append(wire.JSONText(b, m.Fees), ',')
+	b = append(b, `"account_text":`...)
+	b = append(wire.JSONText(b, m.AccountText), ',')
+	b = append(b, `"cluster":`...)
+	b = append(wire.JSONText(b, m.Cluster), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendDepthResponseProtoJSON adds m as JSON, with its default values.
+func AppendDepthResponseProtoJSON(b []byte, m *feedpb.DepthResponse) []byte {
+	b = append(b, '{')
+	b = append(b, `"bids":[`...)
+	for _, v := range m.Bids {
+		b = append(AppendDepthLevelProtoJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
+	b = append(b, `"asks":[`...)
+	for _, v := range m.Asks {
+		b = append(AppendDepthLevelProtoJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
+	b = append(b, `"cluster":`...)
+	b = append(wire.JSONText(b, m.Cluster), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendDepthLevelProtoJSON adds m as JSON, with its default values.
+func AppendDepthLevelProtoJSON(b []byte, m *feedpb.DepthLevel) []byte {
+	b = append(b, '{')
+	b = append(b, `"price":`...)
+	b = append(wire.JSONText(b, m.Price), ',')
+	b = append(b, `"quantity":`...)
+	b = append(wire.JSONText(b, m.Quantity), ',')
+	b = append(b, `"hidden_quantity":`...)
+	b = append(wire.JSONText(b, m.HiddenQuantity), ',')
+	b = append(b, `"orders":`...)
+	b = append(strconv.AppendUint(b, uint64(m.Orders), 10), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendPresentPartProtoJSON adds m as JSON, with its default values.
+func AppendPresentPartProtoJSON(b []byte, m *feedpb.PresentPart) []byte {
+	b = append(b, '{')
+	b = append(b, `"sequence":`...)
+	b = append(wire.JSONUint(b, m.Sequence), ',')
+	b = append(b, `"after":`...)
+	b = append(wire.JSONText(b, m.After), ',')
+	b = append(b, `"cluster":`...)
+	b = append(wire.JSONText(b, m.Cluster), ',')
+	b = append(b, `"orders":[`...)
+	for _, v := range m.Orders {
+		b = append(AppendOrderStateProtoJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
+	b = append(b, `"balances":[`...)
+	for _, v := range m.Balances {
+		b = append(AppendHeldBalanceProtoJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
+	b = append(b, `"positions":[`...)
+	for _, v := range m.Positions {
+		b = append(AppendHeldPositionProtoJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendOrderStateProtoJSON adds m as JSON, with its default values.
+func AppendOrderStateProtoJSON(b []byte, m *feedpb.OrderState) []byte {
+	b = append(b, '{')
+	b = append(b, `"order_id":`...)
+	b = append(wire.JSONText(b, m.OrderId), ',')
+	b = append(b, `"instrument":`...)
+	b = append(wire.JSONText(b, m.Instrument), ',')
+	b = append(b, `"account":`...)
+	b = append(wire.JSONText(b, m.Account), ',')
+	b = append(b, `"client_order_id":`...)
+	b = append(wire.JSONText(b, m.ClientOrderId), ',')
+	b = append(b, `"side":`...)
+	b = append(wire.JSONEnum(b, int32(m.Side), feedpb.Side_name), ',')
+	b = append(b, `"price":`...)
+	b = append(wire.JSONText(b, m.Price), ',')
+	b = append(b, `"quantity":`...)
+	b = append(wire.JSONText(b, m.Quantity), ',')
+	b = append(b, `"filled_quantity":`...)
+	b = append(wire.JSONText(b, m.FilledQuantity), ',')
+	b = append(b, `"remaining_quantity":`...)
+	b = append(wire.JSONText(b, m.RemainingQuantity), ',')
+	b = append(b, `"average_price":`...)
+	b = append(wire.JSONText(b, m.AveragePrice), ',')
+	b = append(b, `"status":`...)
+	b = append(wire.JSONText(b, m.Status), ',')
+	b = append(b, `"time":`...)
+	b = append(wire.JSONInt(b, m.Time), ',')
+	b = append(b, `"global_seq":`...)
+	b = append(wire.JSONUint(b, m.GlobalSeq), ',')
+	b = append(b, `"queue_seq":`...)
+	b = append(wire.JSONUint(b, m.QueueSeq), ',')
+	b = append(b, `"remaining_volume":`...)
+	b = append(wire.JSONInt(b, m.RemainingVolume), ',')
+	b = append(b, `"kind":`...)
+	b = append(wire.JSONEnum(b, int32(m.Kind), feedpb.Kind_name), ',')
+	b = append(b, `"time_in_force":`...)
+	b = append(wire.JSONEnum(b, int32(m.TimeInForce), feedpb.TimeInForce_name), ',')
+	b = append(b, `"offset":`...)
+	b = append(wire.JSONEnum(b, int32(m.Offset), feedpb.Offset_name), ',')
+	b = append(b, `"trigger":`...)
+	b = append(wire.JSONEnum(b, int32(m.Trigger), feedpb.Trigger_name), ',')
+	b = append(b, `"trigger_price":`...)
+	b = append(wire.JSONText(b, m.TriggerPrice), ',')
+	b = append(b, `"valid_until":`...)
+	b = append(strconv.AppendUint(b, uint64(m.ValidUntil), 10), ',')
+	b = append(b, `"display_quantity":`...)
+	b = append(wire.JSONText(b, m.DisplayQuantity), ',')
+	b = append(b, `"fields":`...)
+	b = append(wire.JSONMap(b, m.Fields), ',')
+	b = append(b, `"data":`...)
+	b = append(wire.JSONBytes(b, m.Data), ',')
+	b = append(b, `"order_text":`...)
+	b = append(wire.JSONText(b, m.OrderText), ',')
+	b = append(b, `"account_text":`...)
+	b = append(wire.JSONText(b, m.AccountText), ',')
+	b = append(b, `"client_order_text":`...)
+	b = append(wire.JSONText(b, m.ClientOrderText), ',')
 	b = append(b, `"cluster":`...)
 	b = append(wire.JSONText(b, m.Cluster), ',')
 	return wire.JSONClose(b, '}')

@@ -39,7 +39,7 @@ type part func(out, []*protogen.Message)
 
 var codecs = []codec{
 	{"exchange/orderwire", exchangepb.File_exchange_exchangepb_exchange_proto, []protoreflect.Name{"SubmitRequest", "CancelRequest", "AmendRequest", "OrderResponse"}, []part{decoders, encoders}},
-	{"feed/feedwire", feedpb.File_feedpb_feed_proto, []protoreflect.Name{"Transaction", "Page"}, []part{decoders, encoders, inCamelCase.jsonEncoders, asInProto.jsonEncoders}},
+	{"feed/feedwire", feedpb.File_feedpb_feed_proto, []protoreflect.Name{"Transaction", "Page", "HoldingsResponse", "DepthResponse", "PresentPart"}, []part{decoders, encoders, inCamelCase.jsonEncoders, asInProto.jsonEncoders}},
 	{"writer/sidecarwire", sidecarpb.File_sidecarpb_sidecar_proto, []protoreflect.Name{"PublishRequest", "ListRequest", "StatusRequest"}, []part{decoders, encoders, jsonDecoders, reuse}},
 }
 
