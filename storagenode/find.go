@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/countinghouse/countinghouse/storagenode/internal/finding"
+	"github.com/countinghouse/countinghouse/storagenode/finding"
 	"github.com/countinghouse/countinghouse/storagenode/internal/nearby"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"

@@ -29,7 +29,7 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // Finder finds events by an id, from the newest backwards, and leaves out void ones. All positions are global sequence
-// numbers.
+// numbers, and all times are Unix nanoseconds.
 type FinderClient interface {
 	Find(ctx context.Context, in *FindRequest, opts ...grpc.CallOption) (*FindResponse, error)
 }
@@ -57,7 +57,7 @@ func (c *finderClient) Find(ctx context.Context, in *FindRequest, opts ...grpc.C
 // for forward compatibility.
 //
 // Finder finds events by an id, from the newest backwards, and leaves out void ones. All positions are global sequence
-// numbers.
+// numbers, and all times are Unix nanoseconds.
 type FinderServer interface {
 	Find(context.Context, *FindRequest) (*FindResponse, error)
 	mustEmbedUnimplementedFinderServer()

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/internal/finding"
+	"github.com/countinghouse/countinghouse/storagenode/finding"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 )
@@ -27,6 +27,9 @@ func (s *Shard) findWithin(ctx context.Context, query *storagepb.FindQuery, work
 	q, err := finding.QueryOf(query)
 	if err != nil {
 		return nil, err
+	}
+	if q.Sought > finding.Rejections || q.OldestFirst {
+		return nil, errors.ErrUnsupported
 	}
 	f := finders.Get().(*finder)
 	defer f.release()

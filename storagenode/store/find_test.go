@@ -9,7 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/internal/finding"
+	"github.com/countinghouse/countinghouse/storagenode/finding"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 

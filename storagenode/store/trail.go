@@ -7,7 +7,7 @@ import (
 	"sort"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/internal/finding"
+	"github.com/countinghouse/countinghouse/storagenode/finding"
 	"github.com/countinghouse/countinghouse/storagenode/sstable"
 	"github.com/countinghouse/countinghouse/storagenode/store/memtable"
 )

@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/internal/finding"
+	"github.com/countinghouse/countinghouse/storagenode/finding"
 )
 
 // chains lead from an id to its records, the newest first. A search extends them by the records that have come since the last

@@ -22,13 +22,19 @@ func InJournal(q *Query, transactions []record.Record, trades []uint64) (*storag
 	defer events.Release()
 	var marks Landmarks
 	from := Records(journal(transactions))
-	for i := len(transactions) - 1; i >= 0; i-- {
+	isFull := false
+	for n := range transactions {
+		i := len(transactions) - 1 - n
+		if q.OldestFirst {
+			i = n
+		}
 		r := &transactions[i]
 		marks.Note(r)
 		switch {
-		case out.Floor != 0 || !q.Wants(r):
+		case isFull || !q.Wants(r):
 		case events.Len() == q.Limit:
-			out.Floor = events.GlobalSeq(q.Limit-1) - 1
+			isFull = true
+			events.EndPage(q, out)
 		default:
 			_ = events.Add(q, from, uint64(i)) // a journal cannot fail
 		}

@@ -16,8 +16,8 @@ type Records interface {
 	At(place uint64) (*record.Record, error)
 }
 
-// transactionRecordsMax is more than a transaction of another engine can have.
-const transactionRecordsMax = 1 << 17
+// TransactionRecordsMax is more than a transaction of another engine can have.
+const TransactionRecordsMax = 1 << 17
 
 // Events collects the records of events, and keeps them sorted, the newest first.
 type Events struct {
@@ -52,6 +52,20 @@ func (e *Events) GlobalSeq(i int) uint64 { return e.spans[i].globalSeq }
 func (e *Events) Keep(after uint64) {
 	for len(e.spans) > 0 && e.spans[len(e.spans)-1].globalSeq <= after {
 		e.spans = e.spans[:len(e.spans)-1]
+	}
+}
+
+// KeepBefore drops the events from a global sequence number on.
+func (e *Events) KeepBefore(globalSeq uint64) {
+	e.spans = slices.DeleteFunc(e.spans, func(s span) bool { return s.globalSeq >= globalSeq })
+}
+
+// EndPage notes in out that the search has stopped after these events. There must be one.
+func (e *Events) EndPage(q *Query, out *storagepb.Findings) {
+	if q.OldestFirst {
+		out.Ceiling = e.GlobalSeq(0) + 1
+	} else {
+		out.Floor = e.GlobalSeq(e.Len()-1) - 1
 	}
 }
 
@@ -135,7 +149,7 @@ func (e *Events) addEarlier(from Records, place uint64, event *record.Header, ne
 		switch {
 		case r == nil || err != nil:
 			return err
-		case r.Flags&record.FlagLast != 0, r.Time != event.Time, event.GlobalSeq-r.GlobalSeq > transactionRecordsMax:
+		case r.Flags&record.FlagLast != 0, r.Time != event.Time, event.GlobalSeq-r.GlobalSeq > TransactionRecordsMax:
 			return nil
 		case r.Instrument != event.Instrument:
 		case r.Type == record.TypePriceUnit && needsUnit:
