@@ -1,0 +1,161 @@
+package present
+
+// This file keeps the orders of all instruments.
+
+import (
+	"slices"
+
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/catalog"
+)
+
+const (
+	// ordersBytesMax bounds the memory of the orders. Each counts orderBytes, and its texts.
+	ordersBytesMax = 512 << 20
+	orderBytes     = 384
+	// dormantMax is how many of the orders that are not open are remembered, the latest ones. An amend that brings one back need
+	// not repeat its side, price or account.
+	dormantMax = 1 << 14
+)
+
+// book is an instrument. It stays after a delisting, because a new listing goes on counting in the first one's ticks.
+type book struct {
+	symbol record.Symbol
+	name   string
+	tick   Fixed // of the first listing; unstated before that
+	lot    Fixed // 1 until one is stated
+	pair   catalog.Pair
+	phase  record.Phase
+
+	// A record.PriceUnit takes the place of tick, up to the end of its transaction.
+	unit        Fixed
+	unitThrough uint64
+
+	orders  map[uint64]*Order // the open and the dormant ones
+	holders map[uint64]bool   // the accounts that have a Position
+	sides   [2]side           // bids and asks; empty unless the state has an index
+}
+
+func (b *book) price(ticks int64, at uint64) Fixed {
+	unit := b.tick
+	if at <= b.unitThrough {
+		unit = b.unit
+	}
+	return Fixed{ticks >> 63, uint64(ticks)}.scaled(unit)
+}
+
+// sleeper is a place in the line of dormant orders. It is stale if the order has woken since.
+type sleeper struct {
+	book       *book
+	id, number uint64
+}
+
+// order returns nil if the place is stale.
+func (s sleeper) order() *Order {
+	if o := s.book.orders[s.id]; o != nil && o.dormant == s.number {
+		return o
+	}
+	return nil
+}
+
+// orders is the part of a state that has the orders.
+type orders struct {
+	budget
+	count    int       // of open and dormant orders
+	dormant  []sleeper // the oldest first
+	sleeping int       // the places in dormant that are not stale
+	slept    uint64    // the last number in dormant
+
+	byAccount map[uint64]*listed // nil unless the state has an index
+}
+
+func (o *Order) bytes() int {
+	return orderBytes + len(o.ID.Text) + len(o.Account.Text) + len(o.Client.Text) + len(o.Fields) + len(o.data)
+}
+
+// apply reports whether the change concerns an order that is kept.
+func (all *orders) apply(c *change) bool {
+	old := c.entry.book.orders[c.entry.ID.Number]
+	next := old.after(c)
+	if next == nil {
+		return false
+	}
+	all.put(old, next)
+	return true
+}
+
+// relabel moves an order that was entered with only a text to the number that a later event gives beside that text.
+func (all *orders) relabel(b *book, id ID) {
+	old := b.orders[record.TextID(id.Text)]
+	if old == nil || b.orders[id.Number] != nil {
+		return
+	}
+	all.forget(old)
+	next := new(*old)
+	next.Entry = new(*old.Entry)
+	next.ID, next.dormant = id, 0
+	all.put(nil, next)
+}
+
+func (all *orders) forget(o *Order) {
+	all.uncount(o)
+	all.unindex(o, false)
+	delete(o.book.orders, o.ID.Number)
+}
+
+// put replaces an order, which may be nil.
+func (all *orders) put(old, next *Order) {
+	b := next.book
+	if old != nil {
+		all.uncount(old)
+	}
+	switch {
+	case next.IsOpen():
+		next.dormant = 0
+	case next.dormant == 0:
+		all.slept++
+		next.dormant = all.slept
+		all.dormant = append(all.dormant, sleeper{b, next.ID.Number, next.dormant})
+	}
+	if next.dormant != 0 {
+		all.sleeping++
+	}
+	if b.orders == nil {
+		b.orders = make(map[uint64]*Order)
+	}
+	b.orders[next.ID.Number] = next
+	all.count++
+	all.bytes += next.bytes()
+	all.reindex(old, next)
+	all.forgetDormant()
+}
+
+func (all *orders) uncount(o *Order) {
+	all.count--
+	all.bytes -= o.bytes()
+	if o.dormant != 0 {
+		all.sleeping--
+	}
+}
+
+func (all *orders) forgetDormant() {
+	for ; all.sleeping > dormantMax; all.dormant = all.dormant[1:] {
+		if o := all.dormant[0].order(); o != nil {
+			all.forget(o)
+		}
+	}
+	if len(all.dormant) > 2*dormantMax {
+		all.dormant = slices.DeleteFunc(all.dormant, func(s sleeper) bool { return s.order() == nil })
+	}
+}
+
+// empty forgets all orders of a book.
+func (all *orders) empty(b *book) {
+	for _, o := range b.orders {
+		all.uncount(o)
+		if all.byAccount != nil && o.IsOpen() {
+			all.unlist(o)
+		}
+	}
+	b.orders, b.sides = nil, [2]side{}
+}

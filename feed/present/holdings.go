@@ -1,0 +1,130 @@
+package present
+
+// This file keeps the balances, positions and owners of accounts.
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/countinghouse/countinghouse/record"
+)
+
+const (
+	// holdingsBytesMax bounds the memory of the holdings. Each account, balance, position and pair of twins counts holdingBytes.
+	holdingsBytesMax = 256 << 20
+	holdingBytes     = 200
+)
+
+// Balance is what an account was last stated to have of an asset.
+type Balance struct {
+	Account       ID
+	Asset         string
+	Total, Locked Amount
+	GlobalSeq     uint64 // of the last statement
+}
+
+// Position is what an account's updates have last stated for an instrument. An engine's own lots count as today's.
+type Position struct {
+	book *book
+
+	Account                                          ID
+	LongToday, LongHistory, ShortToday, ShortHistory Amount
+	Realised, Fees                                   Amount
+	GlobalSeq                                        uint64 // of the last update
+}
+
+// Instrument returns the name of the position's instrument.
+func (p *Position) Instrument() string { return p.book.name }
+
+func (p *Position) isClosed() bool {
+	isKnown := p.LongToday.isStated || p.ShortToday.isStated
+	return isKnown && p.LongToday.isZero() && p.LongHistory.isZero() && p.ShortToday.isZero() && p.ShortHistory.isZero()
+}
+
+// holder is an account.
+type holder struct {
+	owner     record.Symbol // the participant of its first opening
+	isOpened  bool
+	money     Balance    // in the currency, from whichever event has stated it last; GlobalSeq is 0 before the first
+	assets    []Balance  // by asset
+	positions []Position // by symbol
+}
+
+// holdings is the part of a state that has the accounts.
+type holdings struct {
+	budget
+	accounts map[uint64]*holder
+	// An account may be given both as a number and as a text. The number and the text's record.TextID are then twins.
+	twins map[uint64][]uint64
+}
+
+func (h *holdings) holder(account uint64) *holder {
+	a := h.accounts[account]
+	if a == nil {
+		a = new(holder)
+		h.accounts[account] = a
+		h.bytes += holdingBytes
+	}
+	return a
+}
+
+func (h *holdings) link(number, ofText uint64) {
+	if number == ofText || h.isDropped || slices.Contains(h.twins[ofText], number) {
+		return
+	}
+	h.twins[ofText], h.twins[number] = append(h.twins[ofText], number), append(h.twins[number], ofText)
+	h.bytes += holdingBytes
+}
+
+// named keeps the highest of the texts that events have given an account, as SQL does.
+func (id *ID) named(by ID) { id.Number, id.Text = by.Number, max(id.Text, by.Text) }
+
+// state takes a later statement. A total that it leaves out stays.
+func (b *Balance) state(later *Balance) {
+	b.Account.named(later.Account)
+	b.Asset, b.Total, b.Locked, b.GlobalSeq = later.Asset, cmp.Or(later.Total, b.Total), later.Locked, later.GlobalSeq
+}
+
+func (h *holdings) stateMoney(b *Balance) { h.holder(b.Account.Number).money.state(b) }
+
+func (h *holdings) stateAsset(b *Balance) {
+	a := h.holder(b.Account.Number)
+	i, isFound := slices.BinarySearchFunc(a.assets, b.Asset, func(b Balance, asset string) int { return cmp.Compare(b.Asset, asset) })
+	if !isFound {
+		a.assets = slices.Insert(a.assets, i, Balance{})
+		h.bytes += holdingBytes
+	}
+	a.assets[i].state(b)
+}
+
+func (a *holder) findPosition(b *book) (int, bool) {
+	return slices.BinarySearchFunc(a.positions, b.symbol, func(p Position, s record.Symbol) int { return p.book.symbol.Compare(s) })
+}
+
+// statePosition takes a later update. A profit or fees that it leaves out stay.
+func (h *holdings) statePosition(later *Position) {
+	a, b := h.holder(later.Account.Number), later.book
+	i, isFound := a.findPosition(b)
+	if !isFound {
+		a.positions = slices.Insert(a.positions, i, Position{})
+		h.bytes += holdingBytes
+		if b.holders == nil {
+			b.holders = make(map[uint64]bool)
+		}
+		b.holders[later.Account.Number] = true
+	}
+	earlier, p := a.positions[i], &a.positions[i]
+	*p = *later
+	p.Account.Text, p.Realised, p.Fees = max(p.Account.Text, earlier.Account.Text), cmp.Or(p.Realised, earlier.Realised), cmp.Or(p.Fees, earlier.Fees)
+}
+
+func (h *holdings) forgetPosition(account uint64, b *book) {
+	if !b.holders[account] {
+		return
+	}
+	a := h.accounts[account]
+	i, _ := a.findPosition(b)
+	a.positions = slices.Delete(a.positions, i, i+1)
+	h.bytes -= holdingBytes
+	delete(b.holders, account)
+}
