@@ -3,6 +3,7 @@ inputs:
   - directory: .
     paths:
       - feedpb
+      - feed/lakepb
       - sidecarpb
       - storagenode
       - recorder

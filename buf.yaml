@@ -6,6 +6,7 @@ modules:
       - exchange/exchangepb
       - recorder/recorderpb
       - feedpb
+      - feed/lakepb
       - sidecarpb
       - exchange/checkpoint/checkpointpb
 lint:

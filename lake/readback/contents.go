@@ -439,3 +439,6 @@ func (e *DamagedError) Error() string {
 
 // Unwrap returns the damage and warehouse.ErrDamaged.
 func (e *DamagedError) Unwrap() []error { return []error{e.Damage, warehouse.ErrDamaged} }
+
+// Manifests returns those of all tables. Unlike the Contents, they are safe for concurrent use.
+func (c *Contents) Manifests() warehouse.Manifests { return c.all }

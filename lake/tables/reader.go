@@ -44,6 +44,16 @@ func newReader[R any](f *parquet.File) (*reader[R], error) { return newReaderOf[
 
 // newReaderOf reads only the first columns of R.
 func newReaderOf[R any](f *parquet.File, columns int) (*reader[R], error) {
+	return newReaderFrom[R](f, func(place int, name string) string {
+		if place < columns {
+			return name
+		}
+		return ""
+	})
+}
+
+// newReaderFrom fills each field of R from the column that source names, or leaves it zero for "".
+func newReaderFrom[R any](f *parquet.File, source func(place int, name string) string) (*reader[R], error) {
 	r := &reader[R]{rows: f.NumRows()}
 	if r.rows <= 0 {
 		return r, nil
@@ -51,16 +61,14 @@ func newReaderOf[R any](f *parquet.File, columns int) (*reader[R], error) {
 	r.piece = make([]R, min(pieceRows, r.rows))
 	r.values = make([]parquet.Value, len(r.piece))
 	schema, chunks := parquet.SchemaOf(new(R)), parquet.MultiRowGroup(f.RowGroups()...).ColumnChunks()
-	for _, field := range reflect.VisibleFields(reflect.TypeFor[R]()) {
-		if field.Anonymous {
+	fields := slices.DeleteFunc(reflect.VisibleFields(reflect.TypeFor[R]()), func(f reflect.StructField) bool { return f.Anonymous })
+	for place, field := range fields {
+		tagged, _, _ := strings.Cut(field.Tag.Get("parquet"), ",")
+		name := source(place, tagged)
+		if name == "" {
 			continue
 		}
-		if columns == 0 {
-			break
-		}
-		columns--
-		name, _, _ := strings.Cut(field.Tag.Get("parquet"), ",")
-		wanted, _ := schema.Lookup(name)
+		wanted, _ := schema.Lookup(tagged)
 		stored, there := f.Schema().Lookup(name)
 		if !there || stored.ColumnIndex >= len(chunks) {
 			if len(r.columns) == 0 {

@@ -1,0 +1,2 @@
+// Package lakepb is generated from lake.proto.
+package lakepb
