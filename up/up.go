@@ -18,6 +18,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/countinghouse/countinghouse/feed"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
@@ -210,7 +211,7 @@ func (u *up) ownSQL() string {
 }
 
 func (u *up) sqlServer() (*child, error) {
-	args := []string{"--clusters", u.list(), "--pg-listen", u.pg}
+	args := []string{"--clusters", u.list(), "--pg-listen", u.pg, "--lookup-listen", feed.LakeSocket(u.Dir).String()}
 	if root := u.clusterList().Implied; u.isRootImplied {
 		args = append(args, "--shards", root.Shards, "--lake", root.Lake)
 	}

@@ -98,7 +98,12 @@ func (v *venue) serve(ctx context.Context, grpcOn, httpOn net.Listener) error {
 	if err != nil {
 		return err
 	}
-	common, err := feed.OpenCommon(u.clusterList(), inquiry.Dial, u.Log)
+	lake, err := feed.DialLake(feed.LakeSocket(u.Dir).String(), "", nil)
+	if err != nil {
+		return err
+	}
+	defer lake.Close()
+	common, err := feed.OpenCommon(u.clusterList(), inquiry.Dial, lake, u.Log)
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/access"
 	"github.com/countinghouse/countinghouse/exchange/connect"
+	"github.com/countinghouse/countinghouse/feed"
 	"github.com/countinghouse/countinghouse/gateways/fix"
 	"github.com/countinghouse/countinghouse/gateways/internal/certmetrics"
 	"github.com/countinghouse/countinghouse/gateways/tape"
@@ -33,7 +34,7 @@ import (
 
 type flags struct {
 	exchanges              []string
-	shards                 string
+	shards, lakeServer     string
 	listen, metricsListen  string
 	fixListen, fixSessions string
 	publicMarket           bool
@@ -63,6 +64,7 @@ func New() *cobra.Command {
 	fs.StringSliceVar(&f.exchanges, "exchange", nil, "host:port of the exchange, or of both, separated by a comma (required)")
 	fs.StringVar(&f.shards, "shards", "", "file with the shard map, which may change at any time; without it there is no page")
 	fs.StringVar(&f.listen, "listen", "127.0.0.1:8080", "host:port to serve on; port 0 takes a free one; without --tls-dir only loopback addresses")
+	fs.StringVar(&f.lakeServer, "lake-server", "", feed.LakeServerUsage+" (default: none)")
 	fs.StringVar(&f.fixListen, "fix-listen", "", "host:port to serve FIX 4.4 on, under the same rules as --listen; needs --shards (default: none)")
 	fs.StringVar(&f.fixSessions, "fix-sessions", "fix-sessions", "directory for FIX sessions, so that they survive a restart; empty for none")
 	fs.StringVar(&f.metricsListen, "metrics-listen", "", "host:port to serve Prometheus metrics on, at /metrics, and /healthz and /readyz (default: none)")
@@ -138,6 +140,9 @@ func (f *flags) run(ctx context.Context, cmd *cobra.Command) error {
 	}
 	if f.fixListen != "" && f.shards == "" {
 		return fmt.Errorf("%w: --fix-listen: execution reports are made from the records of the shards: give --shards", program.ErrUsage)
+	}
+	if f.lakeServer != "" && f.shards == "" {
+		return fmt.Errorf("%w: --lake-server: lookups search the shards first: give --shards", program.ErrUsage)
 	}
 	running, end := context.WithCancel(ctx)
 	defer end()
@@ -312,6 +317,9 @@ func (f *flags) readShards(ctx context.Context, o *web.Options) (stop func(), er
 	if err != nil {
 		return nil, fmt.Errorf("%w: --shards: %w", program.ErrUsage, err)
 	}
+	if o.Lake, err = feed.DialLake(f.lakeServer, f.shards, source); err != nil {
+		return nil, fmt.Errorf("%w: --lake-server: %w", program.ErrUsage, err)
+	}
 	storage, err := client.New(m, client.Options{TLS: source, LookAhead: true})
 	if err != nil {
 		return nil, fmt.Errorf("%w: --shards: %w", program.ErrUsage, err)
@@ -323,6 +331,7 @@ func (f *flags) readShards(ctx context.Context, o *web.Options) (stop func(), er
 	var own []*grpc.ClientConn
 	stop = func() {
 		o.Tapes.Close()
+		o.Lake.Close()
 		for _, c := range own {
 			_ = c.Close() // its calls have ended
 		}

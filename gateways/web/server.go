@@ -65,6 +65,8 @@ type Options struct {
 	// Storage and Tapes read the shards, for the feed and for futures clients that ask for trades, bars and old orders; nil for none.
 	Storage *client.Client
 	Tapes   *tape.Set
+	// Lake finds the trimmed records for lookups; nil for none.
+	Lake *feed.LakeServer
 	// Limits bound what clients can do.
 	Limits Limits
 	// Collectors are metrics of other servers in the process, which are served with the server's own.
@@ -126,7 +128,7 @@ func New(o Options) (*Server, error) {
 		grpc.ForceServerCodecV2(frames{}), grpc.MaxRecvMsgSize(messageBytesMax), grpc.StreamInterceptor(s.gate),
 		grpc.UnknownServiceHandler(s.forward),
 	)
-	s.feed = feed.NewServer(feed.Source{Storage: o.Storage, Exchange: inquiry.Over(o.Exchange)}, s.viewer)
+	s.feed = feed.NewServer(feed.Source{Storage: o.Storage, Lake: o.Lake, Exchange: inquiry.Over(o.Exchange)}, s.viewer)
 	s.feed.Register(s.grpc)
 	s.metrics.registry.MustRegister(s.feed.Metrics())
 	paths, err := s.paths()

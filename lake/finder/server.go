@@ -27,9 +27,14 @@ const listingAgeMax = time.Minute
 // Lakes returns the lakes that a request may mean. The name is empty if the caller knows only the history.
 type Lakes func(ctx context.Context, cluster string) ([]*warehouse.Lake, error)
 
-// Only returns the Lakes of a server that has one.
+// Only returns the Lakes of a server that has one, and no list that could name it.
 func Only(l *warehouse.Lake) Lakes {
-	return func(context.Context, string) ([]*warehouse.Lake, error) { return []*warehouse.Lake{l}, nil }
+	return func(_ context.Context, cluster string) ([]*warehouse.Lake, error) {
+		if cluster != "" {
+			return nil, status.Error(codes.FailedPrecondition, "it has one lake: the common feed needs an SQL server that runs with --clusters")
+		}
+		return []*warehouse.Lake{l}, nil
+	}
 }
 
 // Server is a lakepb.LakeServer.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"maps"
 	"slices"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/access"
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
+	"github.com/countinghouse/countinghouse/feed/lakepb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
@@ -35,14 +37,29 @@ type checkpoints struct {
 // NewServer returns a server that sends a lake's newest checkpoint to exchanges. If tls is nil, any client can fetch
 // the checkpoint.
 func NewServer(l *warehouse.Lake, tls *identity.Source) *grpc.Server {
-	var options []grpc.ServerOption
+	options := []grpc.ServerOption{grpc.WaitForHandlers(true)}
 	if tls != nil {
-		gate := identity.Gate{Access: access.Methods, Refused: func(string, identity.Role) {}}
+		gate := identity.Gate{Access: methods(), Refused: func(string, identity.Role) {}}
 		options = append(options, grpc.Creds(tls.Server()), grpc.ChainUnaryInterceptor(gate.Unary), grpc.ChainStreamInterceptor(gate.Stream))
 	}
 	s := grpc.NewServer(options...)
 	pb.RegisterPairServer(s, &checkpoints{lake: l})
 	return s
+}
+
+// methods lets those ask the lake's service who may read the shards.
+func methods() identity.Access {
+	all, service := maps.Clone(access.Methods), &lakepb.Lake_ServiceDesc
+	allow := func(method string) {
+		all["/"+service.ServiceName+"/"+method] = []identity.Role{identity.Reader, identity.Operator, identity.Exchange, identity.Exporter}
+	}
+	for _, m := range service.Methods {
+		allow(m.MethodName)
+	}
+	for _, s := range service.Streams {
+		allow(s.StreamName)
+	}
+	return all
 }
 
 // Checkpoint sends the newest intact checkpoint of the lake's history, if it is newer than the caller's.

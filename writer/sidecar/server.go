@@ -78,6 +78,7 @@ type server struct {
 	front   Front
 	healthy *health.Server
 	storage *client.Client
+	lake *feed.LakeServer
 	tls     *identity.Source // nil for none
 	log     *slog.Logger
 
@@ -103,7 +104,7 @@ func (s *server) publishing() pb.SidecarServer {
 func (s *server) serve(ctx context.Context, grpcOn, httpOn net.Listener, run func(context.Context) error) error {
 	events := s.common
 	if events == nil {
-		events = feed.NewServer(feed.Source{Storage: s.storage}, s.viewer)
+		events = feed.NewServer(feed.Source{Storage: s.storage, Lake: s.lake}, s.viewer)
 		s.registry.MustRegister(events.Metrics())
 	}
 	if s.hasNode {

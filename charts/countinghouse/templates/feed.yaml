@@ -48,6 +48,9 @@ spec:
           command: [/countinghouse, feed]
           args:
             - --clusters=/view/clusters.yaml
+            {{- if $h.sql.enabled }}
+            - --lake-server={{ include "countinghouse.history" . }}-lookups:7300
+            {{- end }}
             - --tls-dir=/tls
             # Only the view's own authority admits callers.
             - --grant-all

@@ -83,6 +83,9 @@ spec:
           args:
             - --exchange={{ default (include "countinghouse.exchangeAddresses" .) $g.exchanges | join "," }}
             - --shards=/shards/shards.yaml
+            {{- if include "countinghouse.hasHistory" . }}
+            - --lake-server={{ include "countinghouse.history" . }}-checkpoints:7300
+            {{- end }}
             - --listen=:8443
             - --metrics-listen=:7400
             - --tls-dir=/tls

@@ -76,6 +76,18 @@ spec:
     {{- include "countinghouse.selector" (list . "history") | nindent 4 }}
   ports:
     - {name: checkpoints, port: 7300, targetPort: checkpoints, protocol: TCP}
+{{- else }}
+---
+# The common feed asks it for what only a lake has. It stays inside the cluster, however the SQL server's Service is exposed.
+apiVersion: v1
+kind: Service
+{{ include "countinghouse.metadata" (list . "history" (print $name "-lookups")) }}
+spec:
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "countinghouse.selector" (list . "history") | nindent 4 }}
+  ports:
+    - {name: lookups, port: 7300, targetPort: lookups, protocol: TCP}
 {{- end }}
 {{- if $h.catalog.enabled }}
 ---
@@ -189,6 +201,7 @@ spec:
           args:
             {{- if $isView }}
             - --clusters=/view/clusters.yaml
+            - --lookup-listen=:7300
             {{- else }}
             - --shards=/shards/shards.yaml
             - {{ printf "--lake=%s" $lake | quote }}
@@ -221,6 +234,9 @@ spec:
             - {name: postgresql, containerPort: 5432, protocol: TCP}
             {{- if $h.sql.flight.enabled }}
             - {name: flight-sql, containerPort: 5433, protocol: TCP}
+            {{- end }}
+            {{- if $isView }}
+            - {name: lookups, containerPort: 7300, protocol: TCP}
             {{- end }}
             - {name: sql-metrics, containerPort: 7201, protocol: TCP}
           {{- if not $onVolume }}

@@ -21,6 +21,7 @@ import (
 
 type flags struct {
 	clusters, tlsDir string
+	lakeServer string
 	grantAll         bool
 	listen           map[string]*string // by flag
 	users            localuser.Users
@@ -48,6 +49,7 @@ func Command(format *output.Format) *cobra.Command {
 	fs := cmd.Flags()
 	fs.StringVar(&f.clusters, "clusters", "", "`file` (YAML) that lists the clusters, which may change at any time")
 	fs.StringVar(&f.tlsDir, "tls-dir", "", "`directory` with tls.crt, tls.key and ca.crt of the role reader; all callers then need a certificate of its cluster")
+	fs.StringVar(&f.lakeServer, "lake-server", "", "`host:port` of the --lookup-listen of an SQL server with the same list: lookups ask it for what only a lake has")
 	fs.BoolVar(&f.grantAll, "grant-all", false, "give all clusters to each caller that is no trader, not only those that accept its certificate")
 	f.listen = map[string]*string{
 		"listen":         fs.String("listen", "127.0.0.1:7070", "host:port for gRPC; port 0 takes a free one; without --tls-dir only loopback addresses"),
@@ -86,7 +88,12 @@ func (f *flags) run(ctx context.Context, log *slog.Logger, p *output.Printer) (e
 		registry.MustRegister(server.TLS)
 		go server.TLS.Run(ctx)
 	}
-	server.Clusters, err = feed.OpenCommon(clusters.List{Path: f.clusters}, inquiry.Dial, log)
+	lake, err := feed.DialLake(f.lakeServer, f.clusters, server.TLS)
+	if err != nil {
+		return fmt.Errorf("%w: --lake-server: %w", program.ErrUsage, err)
+	}
+	defer lake.Close()
+	server.Clusters, err = feed.OpenCommon(clusters.List{Path: f.clusters}, inquiry.Dial, lake, log)
 	if err != nil {
 		return fmt.Errorf("%w: --clusters: %w", program.ErrUsage, err)
 	}

@@ -25,6 +25,7 @@ import (
 
 type serving struct {
 	pgListen, flightListen string
+	lookupListen           string
 	metrics                reach.Metrics
 	passwords, hostTLS     string
 	insecure               bool
@@ -38,6 +39,7 @@ func (s *serving) bind(cmd *cobra.Command) {
 	fs := cmd.Flags()
 	fs.StringVar(&s.pgListen, "pg-listen", "", "`host:port` to answer PostgreSQL clients on, instead of one query")
 	fs.StringVar(&s.flightListen, "flight-listen", "", "`host:port` to answer Arrow Flight SQL clients on, for Python and large results")
+	fs.StringVar(&s.lookupListen, "lookup-listen", "", "`host:port` or unix:PATH to answer the feed's servers on, whose lookups need trimmed records, imports or ended clusters")
 	fs.StringVar(&s.passwords, "password-file", "", "`file` with names and passwords of clients without a certificate")
 	fs.StringVar(&s.hostTLS, "host-tls-dir", "", "`directory` with tls.crt and tls.key that encrypt --pg-listen, in place of --tls-dir; may change at any time; needs --password-file")
 	cmd.MarkFlagsMutuallyExclusive("host-tls-dir", "tls-dir")
@@ -48,7 +50,7 @@ func (s *serving) bind(cmd *cobra.Command) {
 	fs.DurationVar(&s.statementTimeout, "statement-timeout", 5*time.Minute, "`time` after which a client's query ends, unless it asks for more")
 }
 
-func (s *serving) wanted() bool { return s.pgListen != "" || s.flightListen != "" }
+func (s *serving) wanted() bool { return s.pgListen != "" || s.flightListen != "" || s.lookupListen != "" }
 
 func (s *serving) check() error {
 	switch {
@@ -92,7 +94,12 @@ func (s *serving) run(ctx context.Context, e *query.Engine, shards *reach.Shards
 	checker := selfcheck.New(e)
 	s.metrics.Ready = checker
 	s.metrics.MustRegister(e.Collector(), checker.Collector())
-	failed := make(chan error, 2)
+	failed := make(chan error, 3)
+	stopLookups, err := s.serveLookups(e, &rules, log, failed) // first: whoever has waited for SQL may look up at once
+	if err != nil {
+		return err
+	}
+	defer stopLookups()
 	begin := func(flag, address string, server server) error {
 		s.metrics.MustRegister(server.Collector())
 		l, err := program.Listen(flag, address)

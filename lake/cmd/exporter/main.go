@@ -97,7 +97,7 @@ func newCommand() *cobra.Command {
 	fs.DurationVar(&f.keepSnapshots, "keep-snapshots", 5*time.Minute, "`time` for which other engines can query earlier states of the tables, such as 24h; beyond 500 snapshots a table, the older ones are thinned out")
 	f.bindCatalogServer(cmd)
 	fs.DurationVar(&f.keepHot, "keep-hot", 0, "trim records from the shards after this `time`, such as 168h, once they are verified in the lake (default: never)")
-	fs.StringVar(&f.checkpoints, "checkpoint-listen", "", "`host:port` where exchanges ask whether the lake is empty, and fetch trimmed records or the checkpoint that replaces them (default: none)")
+	fs.StringVar(&f.checkpoints, "checkpoint-listen", "", "`host:port` where exchanges ask whether the lake is empty, and fetch trimmed records or the checkpoint that replaces them, and where lookups find trimmed records (default: none)")
 	return cmd
 }
 
