@@ -2,7 +2,6 @@ package feed
 
 import (
 	"bytes"
-	"context"
 	"strconv"
 
 	"github.com/countinghouse/countinghouse/feedpb"
@@ -43,26 +42,22 @@ func (s *slabs) asset(name record.Symbol) string {
 	return s.assets[0].text
 }
 
-// converter turns the records of one transaction into events.
+// converter turns the records of one transaction into events. It reads nothing else but the measures that it is given.
 type converter struct {
-	units *units
-	names map[uint64]*record.OrderNamed // by order
-	named bool                          // the last record was such a name
-	finer map[record.Symbol]*scale      // by the transaction's PriceUnit records
+	slabs     *slabs
+	isForeign bool                          // another engine than the exchange has written the records
+	names     map[uint64]*record.OrderNamed // by order
+	named     bool                          // the last record was such a name
+	finer     map[record.Symbol]*scale      // by the transaction's PriceUnit records
 
-	// The units of the present record.
-	*scale
-	money *catalog.Asset // of balances
-	quote *catalog.Asset // of margins and fees
-
-	// Of the present record, if a foreign engine has written it.
-	terms   catalog.Terms
+	// Of the present record.
+	measures
 	details *record.Details
 }
 
 // learn must see each record of the transaction before it is converted.
 func (c *converter) learn(r *record.Record) {
-	if c.units.foreign != nil && !c.named { // its name is for the next record only, because ids may count per instrument
+	if c.isForeign && !c.named { // its name is for the next record only, because ids may count per instrument
 		clear(c.names)
 	}
 	switch c.named = r.Type == record.TypeOrderNamed && !r.IsNote(); {
@@ -80,7 +75,7 @@ func (c *converter) price(ticks int64) string { return c.decimal(ticks*c.tick, c
 
 // optionalPrice is price for one that a foreign engine may leave out. A record in ticks has 0 for that.
 func (c *converter) optionalPrice(ticks int64) string {
-	if ticks == 0 && c.units.foreign != nil && !c.details.StatesZero {
+	if ticks == 0 && c.isForeign && !c.details.StatesZero {
 		return ""
 	}
 	return c.price(ticks)
@@ -88,7 +83,7 @@ func (c *converter) optionalPrice(ticks int64) string {
 
 // held returns a margin or a fee that is held for an order. Only the exchange states those.
 func (c *converter) held(minorUnits int64) string {
-	if c.units.foreign != nil {
+	if c.isForeign {
 		return ""
 	}
 	return c.amount(c.quote, minorUnits)
@@ -106,10 +101,10 @@ func (c *converter) decimal(units int64, decimals uint8) string {
 		return zeros[:length]
 	}
 	var room [32]byte
-	return c.units.slabs.texts.String(exact.Decimal{Units: units, Scale: decimals}.AppendTo(room[:0]))
+	return c.slabs.texts.String(exact.Decimal{Units: units, Scale: decimals}.AppendTo(room[:0]))
 }
 
-func (c *converter) symbol(s record.Symbol) string { return c.units.slabs.asset(s) }
+func (c *converter) symbol(s record.Symbol) string { return c.slabs.asset(s) }
 
 func (c *converter) name(b *record.OrderNamed) {
 	if c.names == nil {
@@ -134,62 +129,18 @@ func encodedText(id uint64) string {
 	return ""
 }
 
-// findUnits looks up only what r needs: listings and settlements can precede the first record with a currency.
-func (c *converter) findUnits(ctx context.Context, r *record.Record) (err error) {
-	if f := c.units.foreign; f != nil && r.Instrument != accountStream {
-		if c.terms, err = f.termsOf(ctx, r.Instrument); err != nil {
-			return err
-		}
-	}
-	switch r.Type {
-	case record.TypeInstrumentListed, record.TypeTradingState, record.TypeEngineSettlement, record.TypeDelisting:
-	case record.TypeOtherEvent, record.TypeRejection:
-	case record.TypeDecimalTrade, record.TypeDecimalBust, record.TypeDecimalOrder, record.TypeDecimalTrigger, record.TypeDecimalAmend, record.TypeDecimalCancel:
-		c.money, err = c.units.money(ctx)
-		c.quote = c.money
-	case record.TypeSettlement:
-		c.scale, err = c.units.scale(ctx, r.Instrument)
-	case record.TypeAccountOpened, record.TypeParticipantState, record.TypeAssetEntry, record.TypeWideAssetEntry, record.TypeAssetAdjusted:
-		c.money, err = c.units.money(ctx)
-	case record.TypeDeposit, record.TypeWithdraw, record.TypeCashAdjusted:
-		if name := r.CashMove().Asset; name != (record.Symbol{}) {
-			c.money, err = c.units.asset(ctx, name)
-		} else {
-			c.money, err = c.units.money(ctx)
-		}
-	default:
-		if c.scale = c.finer[r.Instrument]; c.scale == nil {
-			if c.scale, err = c.units.scale(ctx, r.Instrument); err != nil {
-				return err
-			}
-		}
-		c.money, err = c.units.money(ctx)
-		if c.quote = &c.Quote; c.InCurrency() {
-			c.quote = c.money
-		}
-	}
-	return err
-}
-
 // event converts the first record. The others are the rest of its transaction.
-func (c *converter) event(ctx context.Context, rs []*record.Record, shown parts) (e *feedpb.Event, err error) {
+func (c *converter) event(rs []*record.Record, m measures, shown parts) (*feedpb.Event, error) {
 	r := rs[0]
-	if err := c.findUnits(ctx, r); err != nil {
-		return nil, err
-	}
+	c.measures = m
 	if err := c.details.Read(r.GlobalSeq, rs[1:]); err != nil {
 		return nil, err
 	}
-	e = c.units.slabs.events.New()
-	e.Type, e.GlobalSeq, e.Time, e.Seq = typeOf(r), r.GlobalSeq, r.Time, r.Seq
-	if r.Instrument != accountStream {
-		if e.Instrument, err = c.units.name(ctx, r.Instrument); err != nil {
-			return nil, err
-		}
-	}
+	e := c.slabs.events.New()
+	e.Type, e.GlobalSeq, e.Time, e.Seq, e.Instrument = typeOf(r), r.GlobalSeq, r.Time, r.Seq, m.instrument
 	switch r.Type {
 	case record.TypeTradeExecuted, record.TypeDecimalTrade:
-		e.Body = c.units.slabs.tradeBodies.Put(feedpb.Event_Trade{Trade: c.trade(e, r, shown)})
+		e.Body = c.slabs.tradeBodies.Put(feedpb.Event_Trade{Trade: c.trade(e, r, shown)})
 	case record.TypeTradeBusted, record.TypeDecimalBust:
 		e.Body = &feedpb.Event_Bust{Bust: c.trade(e, r, shown)}
 	case record.TypeDecimalOrder, record.TypeDecimalTrigger, record.TypeDecimalAmend, record.TypeDecimalCancel, record.TypeRejection:
@@ -221,9 +172,7 @@ func (c *converter) event(ctx context.Context, rs []*record.Record, shown parts)
 		c.assetEntry(e, r.AssetEntry())
 	case record.TypeParticipantState:
 		if b := r.Countdown(); r.IsCountdown() {
-			var scope string
-			scope, err = c.units.name(ctx, b.Scope)
-			e.Body = &feedpb.Event_Countdown{Countdown: &feedpb.Countdown{Account: b.Account, Scope: scope, Key: b.Key, TimeoutMillis: b.Millis}}
+			e.Body = &feedpb.Event_Countdown{Countdown: &feedpb.Countdown{Account: b.Account, Scope: m.scope, Key: b.Key, TimeoutMillis: b.Millis}}
 		} else {
 			e.Body = &feedpb.Event_Restriction{Restriction: c.restriction(r.ParticipantState())}
 		}
@@ -241,25 +190,25 @@ func (c *converter) event(ctx context.Context, rs []*record.Record, shown parts)
 	case record.TypeSettlement, record.TypeEngineSettlement:
 		e.Body = &feedpb.Event_Settlement{Settlement: c.settlement(r.Settlement())}
 	}
-	return e, err
+	return e, nil
 }
 
 func (c *converter) trade(e *feedpb.Event, r *record.Record, shown parts) *feedpb.Trade {
-	t, b := c.units.slabs.trades.New(), r.TradeExecuted()
+	t, b := c.slabs.trades.New(), r.TradeExecuted()
 	t.TradeId, t.TradeText, t.Currency = b.TradeID, c.said(record.TopicTradeText), c.symbol(c.quote.Name)
 	t.TakerSide, e.AsSent = feedpb.Side(b.TakerSide), r.Type.IsDecimalTrade()
-	if c.units.foreign != nil {
+	if c.isForeign {
 		t.Currency = c.terms.Quote
 	}
 	marks := c.details.Marks()
-	if b.TakerSide == 0 && c.units.foreign != nil {
+	if b.TakerSide == 0 && c.isForeign {
 		t.NoTaker, t.TakerSideUnknown = b.HasNoTaker(marks), marks.Has(record.UnknownSide)
 	}
 	switch sent := r.DecimalTrade(); {
 	case e.AsSent:
 		t.Price, t.Quantity = c.number(sent.Price()), c.number(sent.Quantity())
 		t.Volume, _ = sent.Quantity().Lots(sent.Lot())
-	case c.units.foreign != nil:
+	case c.isForeign:
 		t.Price, t.Volume, t.Quantity = c.price(b.Price), b.Volume, c.quantity(b.Volume, c.terms.Lot)
 	case c.Paired():
 		t.Price, t.Volume, t.Quantity = c.price(b.Price), b.Volume, c.amount(&c.Base, b.Volume*c.BaseLot)
@@ -320,7 +269,7 @@ func (c *converter) update(b *record.AccountUpdate) *feedpb.AccountUpdate {
 		Account: b.Account, Balance: c.amount(c.money, b.Balance), Frozen: c.amount(c.money, b.Frozen), Margin: c.amount(c.money, b.Margin),
 		Realised: c.amount(c.money, b.Realised), Fees: c.amount(c.money, b.Fees), AccountText: c.said(record.TopicAccountText),
 	}
-	if c.units.foreign != nil {
+	if c.isForeign {
 		return withOnlyStated(u, b, c.details.Marks())
 	}
 	if !c.Paired() {

@@ -189,14 +189,14 @@ func (u *units) forgetDelisted(transaction []*record.Record) {
 // said returns a text of the present event, or "".
 func (c *converter) said(topic record.Topic) string {
 	if text := c.details.Text(topic); len(text) > 0 {
-		return c.units.slabs.texts.String(text)
+		return c.slabs.texts.String(text)
 	}
 	return ""
 }
 
 func (c *converter) data() []byte {
 	if data := c.details.Text(record.TopicData); len(data) > 0 {
-		return c.units.slabs.texts.Bytes(data)
+		return c.slabs.texts.Bytes(data)
 	}
 	return nil
 }
@@ -206,7 +206,7 @@ func (c *converter) fee(inTrade int64, named *record.AssetEntry, topic record.To
 	switch {
 	case named != nil:
 		return c.wideDecimal(named.Amount, named.AmountHigh, named.Decimals), c.assetOf(named, topic)
-	case c.units.foreign == nil:
+	case !c.isForeign:
 		return c.amount(c.quote, inTrade), ""
 	case inTrade == 0 && !isZero:
 		return "", ""
@@ -218,8 +218,7 @@ var noCurrency = record.MustSymbol(record.NoCurrency)
 
 // assetName returns "" for the currency of a foreign engine that has named none.
 func (c *converter) assetName(asset record.Symbol) string {
-	currency := c.units.currency
-	if asset == noCurrency && c.units.foreign != nil && currency != nil && currency.Name == noCurrency {
+	if asset == noCurrency && c.isForeign && c.money != nil && c.money.Name == noCurrency {
 		return ""
 	}
 	return c.symbol(asset)

@@ -217,7 +217,7 @@ func (s *selection) begin(ctx context.Context, first *record.Record) (err error)
 
 // transaction returns the selected part of a transaction, without a position.
 func (s *selection) transaction(ctx context.Context, rs []*record.Record) (*feedpb.Transaction, error) {
-	t, c, skipped := s.units.slabs.transactions.New(), converter{units: s.units, details: &s.details}, len(s.head)
+	t, c, skipped := s.units.slabs.transactions.New(), converter{slabs: &s.units.slabs, isForeign: s.units.foreign != nil, details: &s.details}, len(s.head)
 	if skipped > 0 {
 		rs, s.head = append(s.head, rs...), nil
 	}
@@ -265,7 +265,11 @@ func (s *selection) event(ctx context.Context, c *converter, rs []*record.Record
 	if err != nil || !isShown {
 		return nil, err
 	}
-	e, err := c.event(ctx, rs, shown)
+	m, err := measure(ctx, s.units, r, c.finer[r.Instrument])
+	if err != nil {
+		return nil, err
+	}
+	e, err := c.event(rs, m, shown)
 	if err != nil {
 		return nil, err
 	}
