@@ -193,9 +193,6 @@ func TestAPIServerChangesEngines(t *testing.T) {
 	if !strings.Contains(apply(lone, ended, ""), "--lake=/lake/clusters/bonds") {
 		t.Error("an ended engine has shards and no exporter")
 	}
-	_, err := kube.CoreV1().Secrets(namespace).Create(t.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "venue-view-clusters"}}, metav1.CreateOptions{}) // as v0.6 writes it
-	must(t, err)
-	apply(lone, "", "cluster bonds would vanish")
 	apply(lone+",view.forget={bonds}", "", "")
 	view, err := kube.CoreV1().ConfigMaps(namespace).Get(t.Context(), "venue-view", metav1.GetOptions{})
 	must(t, err)

@@ -117,23 +117,6 @@ all shards in the values. */}}
 {{- end }}
 {{- end }}
 
-{{/* Fails if a cluster leaves the view under the operator of v0.6, which would not keep it. That operator's secret has no list. */}}
-{{- define "countinghouse.checkNothingDropped" }}
-{{- $view := include "countinghouse.view" . }}
-{{- $files := lookup "v1" "Secret" .Release.Namespace (print $view "-clusters") }}
-{{- if and $files (not (dig "data" "clusters.yaml" "" $files)) }}
-  {{- $named := default list (.Values.view).forget }}
-  {{- range (include "countinghouse.clustersFile" . | fromYaml).clusters }}
-    {{- $named = append $named .name }}
-  {{- end }}
-  {{- range (lookup "v1" "ConfigMap" .Release.Namespace $view | dig "data" "clusters.yaml" "" | fromYaml).clusters }}
-    {{- if not (has .name $named) }}
-      {{- fail (printf "cluster %s would vanish from SQL and the feed: keep its values, name it in view.forget, or upgrade the operator first" .name) }}
-    {{- end }}
-  {{- end }}
-{{- end }}
-{{- end }}
-
 {{/* Fails if a release has something twice. Takes the context, the thing, and a remedy. */}}
 {{- define "countinghouse.once" -}}
 {{- $release := (index . 0).Release }}

@@ -1,4 +1,3 @@
-{{- include "countinghouse.checkNothingDropped" . }}
 {{- if or (include "countinghouse.hasView" .) (.Values.view).forget }}
 apiVersion: v1
 kind: ConfigMap
