@@ -3,10 +3,8 @@ package wire
 import (
 	"bytes"
 	"encoding/base64"
-	"encoding/hex"
+	"encoding/json/jsontext"
 	"regexp"
-	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
 )
 
@@ -70,7 +68,7 @@ func (r *JSONReader) quoted() (text []byte, ok bool) {
 				return r.badString("is not UTF-8")
 			}
 			if hasEscapes {
-				return r.unescape(rest[:i])
+				return r.unescape(r.input[r.token:r.at])
 			}
 			return rest[:i], true
 		case c == '\\':
@@ -94,45 +92,12 @@ func (r *JSONReader) badString(fault string) ([]byte, bool) {
 	return nil, false
 }
 
-func (r *JSONReader) unescape(text []byte) ([]byte, bool) {
-	r.plain = r.plain[:0]
-	for {
-		i := bytes.IndexByte(text, '\\')
-		if i < 0 {
-			r.plain = append(r.plain, text...)
-			return r.plain, true
-		}
-		c, rest, ok := cutEscape(text[i:])
-		if !ok {
-			return r.badString("has an invalid escape")
-		}
-		r.plain = utf8.AppendRune(append(r.plain, text[:i]...), c)
-		text = rest
+// unescape takes a string with its quotes.
+func (r *JSONReader) unescape(literal []byte) ([]byte, bool) {
+	plain, err := jsontext.AppendUnquote(r.plain[:0], literal)
+	if err != nil {
+		return r.badString("has an invalid escape")
 	}
-}
-
-// cutEscape takes a text that begins with a backslash and at least one more byte.
-func cutEscape(text []byte) (c rune, rest []byte, ok bool) {
-	const letters, meanings = `"\/bfnrt`, "\"\\/\b\f\n\r\t"
-	if i := strings.IndexByte(letters, text[1]); i >= 0 {
-		return rune(meanings[i]), text[2:], true
-	}
-	c, rest, ok = cutCodeUnit(text)
-	if !ok || !utf16.IsSurrogate(c) {
-		return c, rest, ok
-	}
-	low, rest, ok := cutCodeUnit(rest)
-	c = utf16.DecodeRune(c, low)
-	return c, rest, ok && c != utf8.RuneError
-}
-
-// cutCodeUnit takes \u and four hexadecimal digits.
-func cutCodeUnit(text []byte) (c rune, rest []byte, ok bool) {
-	digits, ok := bytes.CutPrefix(text, []byte(`\u`))
-	if !ok || len(digits) < 4 {
-		return 0, nil, false
-	}
-	var unit [2]byte
-	_, err := hex.Decode(unit[:], digits[:4])
-	return rune(unit[0])<<8 | rune(unit[1]), digits[4:], err == nil
+	r.plain = plain
+	return plain, true
 }
