@@ -174,10 +174,10 @@ func (s *suite) removeEngines(t *testing.T, release string) {
 }
 
 func (s *suite) startEngine(t *testing.T) *corev1.Pod {
-	return s.startEngineOf(t, "engine", writerName, "countinghouse")
+	return s.startEngineOf(t, "engine", "spot", writerName, "countinghouse")
 }
 
-func (s *suite) startEngineOf(t *testing.T, name, writer, cluster string) *corev1.Pod {
+func (s *suite) startEngineOf(t *testing.T, name, engine, writer, cluster string) *corev1.Pod {
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Namespace: engineNamespace, Name: name},
 		Spec: corev1.PodSpec{
@@ -186,7 +186,7 @@ func (s *suite) startEngineOf(t *testing.T, name, writer, cluster string) *corev
 			Tolerations:   []corev1.Toleration{{Key: controlPlane, Operator: corev1.TolerationOpExists}},
 			Containers: []corev1.Container{{
 				Name: "engine", Image: s.traderImage, ImagePullPolicy: corev1.PullIfNotPresent,
-				Args:         []string{"--writer=https://" + writer + "." + engineNamespace + ".svc:7080", "--tls=/tls"},
+				Args:         []string{"--writer=https://" + writer + "." + engineNamespace + ".svc:7080", "--engine=" + engine, "--tls=/tls"},
 				VolumeMounts: []corev1.VolumeMount{{Name: "tls", MountPath: "/tls", ReadOnly: true}},
 			}},
 			Volumes: []corev1.Volume{{Name: "tls", VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: cluster + "-exchange-tls"}}}},

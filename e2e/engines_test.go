@@ -92,7 +92,7 @@ func (s *suite) installEngines(t *testing.T, names ...string) {
 
 // startListed starts the engine of an entry, and waits until it publishes.
 func (s *suite) startListed(t *testing.T, name string) *corev1.Pod {
-	pod := s.startEngineOf(t, name, "venue-"+name+"-writer", name)
+	pod := s.startEngineOf(t, name, name, "venue-"+name+"-writer", name)
 	s.publishesIn(t, name)
 	return pod
 }

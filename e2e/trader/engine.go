@@ -36,7 +36,7 @@ func (s *service) dial(ctx context.Context, network, address string) (net.Conn, 
 // publish stores transaction n with trade n, for n from 1 on, until a request is refused for good. It prints each number
 // that is durable, and the milliseconds since the one before.
 // Like any engine, it uses only JSON and the usual check of a host name.
-func publish(writer, tlsDir string) error {
+func publish(writer, engine, tlsDir string) error {
 	own, err := tls.LoadX509KeyPair(filepath.Join(tlsDir, "tls.crt"), filepath.Join(tlsDir, "tls.key"))
 	if err != nil {
 		return err
@@ -49,11 +49,11 @@ func publish(writer, tlsDir string) error {
 	config.RootCAs.AppendCertsFromPEM(authority)
 	transport := &http.Transport{TLSClientConfig: config, DialContext: new(service).dial, TLSHandshakeTimeout: time.Second}
 	c := &http.Client{Timeout: 3 * time.Second, Transport: transport}
-	const request = `{"durable": true, "transactions": [{"sequence": "%d", "events": [{"instrument": "ABC", "trade": {"tradeId": "%[1]d", "price": "100.01", "volume": 1}}]}]}`
+	const request = `{"engine": %q, "durable": true, "transactions": [{"sequence": "%d", "events": [{"instrument": "ABC", "trade": {"tradeId": "%[2]d", "price": "100.01", "volume": 1}}]}]}`
 	pace := time.Tick(20 * time.Millisecond)
 	last := time.Now()
 	for n := 1; ; <-pace {
-		switch code, text := post(c, writer+"/v1/publish", fmt.Sprintf(request, n)); {
+		switch code, text := post(c, writer+"/v1/publish", fmt.Sprintf(request, engine, n)); {
 		case code == http.StatusOK && json.Valid(text):
 			fmt.Println("durable", n, time.Since(last).Milliseconds())
 			last = time.Now()

@@ -55,10 +55,11 @@ func main() {
 	pflag.StringVar(&c.tls, "tls", "", "directory with the certificates trader, operator and reader, each a --tls-dir; none for no TLS")
 	pflag.StringVar(&c.cluster, "cluster", "countinghouse", "the cluster of the certificates")
 	writer := pflag.String("writer", "", "URL of a sidecar: publish trades there like a user's engine, with the certificate in --tls, and do nothing else")
+	engine := pflag.String("engine", "", "with --writer: the name of that engine")
 	program.Decimal(pflag.CommandLine)
 	pflag.Parse()
 	if *writer != "" {
-		log.Fatal(publish(*writer, c.tls))
+		log.Fatal(publish(*writer, *engine, c.tls))
 	}
 	if c.exchange == "" || c.accounts < 2 || c.accounts%2 != 0 || c.rate <= 0 {
 		fmt.Fprintln(os.Stderr, "trader: --exchange, an even number of --accounts and a --rate above 0 are needed")
