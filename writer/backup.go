@@ -21,15 +21,6 @@ import (
 	"github.com/countinghouse/countinghouse/writer/engine"
 )
 
-// Backup has the fields of countinghouse.Backup, which explains them.
-type Backup struct {
-	Exported   uint64
-	LagRecords uint64
-	Problem    string
-
-	UnfinishedRows uint64
-}
-
 // Backup asks storage how far the lake is. It waits for the journal's shard until ctx ends.
 func (w *Writer) Backup(ctx context.Context) (Backup, error) {
 	state, err := w.recorder.Client().Journal(ctx)

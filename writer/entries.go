@@ -7,9 +7,6 @@ import (
 	"github.com/countinghouse/countinghouse/record/decimal"
 )
 
-// Decimal is an exact number.
-type Decimal = decimal.Decimal
-
 // Entries are those of one transaction.
 type Entries struct {
 	Len int

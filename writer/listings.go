@@ -25,16 +25,6 @@ import (
 	"github.com/countinghouse/countinghouse/writer/engine"
 )
 
-// Pair has the fields of countinghouse.Pair, which explains them.
-type Pair struct {
-	Instrument string
-	Tick       Decimal
-	Base       string
-	Quote      string
-	Lot        Decimal
-	Fields     record.OwnFields
-}
-
 const (
 	// lotUnitsMax keeps any volume times a lot within the lake's 38 digits.
 	lotUnitsMax = 99_999_999

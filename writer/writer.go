@@ -3,11 +3,11 @@
 package writer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,21 +21,14 @@ import (
 	"github.com/countinghouse/countinghouse/writer/engine"
 )
 
-// The errors of package countinghouse, which explains them.
+// The errors of package countinghouse that come from the recorder.
 var (
-	ErrInvalid     = errors.New("invalid")
-	ErrConflict    = errors.New("conflicts with what is stored")
-	ErrSequence    = errors.New("the sequence number is too old")
-	ErrFull        = errors.New("countinghouse: the backlog is full: publish this transaction again later")
 	ErrFenced      = subscriber.ErrFenced
 	ErrOccupied    = recorder.ErrOccupied
 	ErrOtherEngine = recorder.ErrOtherEngine
-	ErrClosed      = errors.New("countinghouse: the writer is closed")
 )
 
 const (
-	// EntriesMax is the most entries of one transaction.
-	EntriesMax = 1 << 16
 	// recordsMax is the most records of one transaction. With a mark they fill the two files that an outbox has ready.
 	recordsMax = 2*EntriesMax - 1
 	// markRecords is the number of records after which a sequence mark is due. It bounds what a start reads.
@@ -88,20 +81,65 @@ type Writer struct {
 
 // Publish stores a new transaction, or compares a repeated one.
 func (w *Writer) Publish(sequence uint64, entries Entries) error {
-	return w.publish(sequence, 0, entries, false)
+	return w.publish(&position{sequence: sequence}, 0, entries, false)
 }
 
 // PublishAt is Publish with the engine's own time for the transaction, instead of the present.
 func (w *Writer) PublishAt(sequence uint64, at time.Time, entries Entries) error {
-	if err := checkTime(at); err != nil {
-		return fmt.Errorf("countinghouse: sequence %d: %w", sequence, err)
+	if err := CheckTime(sequence, at); err != nil {
+		return err
 	}
-	return w.publish(sequence, at.UnixNano(), entries, false)
+	return w.publish(&position{sequence: sequence}, at.UnixNano(), entries, false)
+}
+
+// PublishWith is Publish with options. It returns the transaction's number.
+func (w *Writer) PublishWith(ctx context.Context, o PublishOptions, entries Entries) (sequence uint64, err error) {
+	if err := cmp.Or(o.Check(), context.Cause(ctx)); err != nil {
+		return 0, err
+	}
+	var at int64
+	if !o.Time.IsZero() {
+		at = o.Time.UnixNano()
+	}
+	p := position{sequence: o.Sequence, isNext: o.Sequence == 0, after: o.After}
+	if err := w.publish(&p, at, entries, false); err != nil {
+		return 0, err
+	}
+	if !o.Durable {
+		return p.sequence, nil
+	}
+	if err := w.WaitDurable(ctx); err != nil {
+		return 0, fmt.Errorf("countinghouse: sequence %d is not durable, so %w: %w", p.sequence, ErrUnknownOutcome, err)
+	}
+	return p.sequence, nil
+}
+
+// position is where a transaction is to stand among the engine's.
+type position struct {
+	sequence uint64
+	isNext   bool    // the writer chooses the number
+	after    *uint64 // nil if it may follow any
+}
+
+// follow completes the position for a writer whose last number is given.
+func (p *position) follow(last uint64) error {
+	if p.isNext {
+		p.sequence = last + 1
+	}
+	if isNew := p.sequence > last; isNew && p.after != nil && *p.after != last {
+		return HoleError(p.sequence, *p.after, last)
+	}
+	return nil
 }
 
 // publish takes a time in Unix nanoseconds, 0 for the present. isSettled says that settle has passed its doubts.
-func (w *Writer) publish(sequence uint64, at int64, entries Entries, isSettled bool) error {
+func (w *Writer) publish(p *position, at int64, entries Entries, isSettled bool) error {
 	w.mu.Lock()
+	if err := p.follow(w.sequence); err != nil {
+		w.mu.Unlock()
+		return err
+	}
+	sequence := p.sequence
 	stamp, err := w.prepare(sequence, at, entries)
 	if err == nil && len(w.unlisted) > 0 && !w.repeats {
 		unlisted := w.unlisted
@@ -110,7 +148,7 @@ func (w *Writer) publish(sequence uint64, at int64, entries Entries, isSettled b
 		if err := w.listForEvents(unlisted); err != nil {
 			return fmt.Errorf("countinghouse: sequence %d: %w", sequence, err)
 		}
-		return w.publish(sequence, at, entries, isSettled) // now each is listed or delisted
+		return w.publish(p, at, entries, isSettled) // now each is listed or delisted
 	}
 	if doubts := w.labelling.doubts; err == nil && len(doubts) > 0 && !isSettled {
 		w.discard()
@@ -118,7 +156,7 @@ func (w *Writer) publish(sequence uint64, at int64, entries Entries, isSettled b
 		if err := w.settle(doubts); err != nil {
 			return fmt.Errorf("countinghouse: sequence %d: %w", sequence, err)
 		}
-		return w.publish(sequence, at, entries, true)
+		return w.publish(p, at, entries, true)
 	}
 	if err == nil && sequence <= w.sequence {
 		again := w.takeRepeated()
@@ -139,11 +177,12 @@ func (w *Writer) prepare(sequence uint64, at int64, entries Entries) (int64, err
 	if w.err != nil {
 		return 0, w.err
 	}
+	if err := CheckSequence(sequence); err != nil {
+		return 0, err
+	}
 	var err error
 	now := w.now()
 	switch {
-	case sequence == 0 || sequence > math.MaxInt64:
-		err = errors.New("use sequence numbers from 1 to 2^63-1")
 	case entries.Len == 0:
 		err = errors.New("it has no entries: add one, or skip the number")
 	case entries.Len > EntriesMax:
@@ -296,16 +335,6 @@ func (w *Writer) Stall() time.Duration { return w.recorder.Stall() }
 
 // Shards returns the path of the shard map, for followers, the exporter and the commands.
 func (w *Writer) Shards() string { return w.shards }
-
-// Stats has the fields of countinghouse.WriterStats, which explains them.
-type Stats struct {
-	Sequence  uint64
-	Published uint64
-	Durable   uint64
-	Delivered uint64
-	Refused   uint64
-	Delay     error
-}
 
 // Stats returns the current statistics.
 func (w *Writer) Stats() Stats {

@@ -22,6 +22,8 @@ const (
 	soughtEvery = 100
 )
 
+const tradeOfInstrument = "a trade by its id and instrument"
+
 var firstDay = time.Date(2020, 9, 14, 0, 0, 0, 0, time.UTC)
 
 // A lookup asks a system about something that it picks at random.
@@ -29,6 +31,18 @@ type lookup func(context.Context, system, *rand.Rand) ([]string, error)
 
 func lastFills(ctx context.Context, s system, random *rand.Rand) ([]string, error) {
 	return s.lastFills(ctx, spot.Account(random))
+}
+
+// wantsReads reports whether a case needs the trades that take minutes to load.
+func (c *contest) wantsReads() bool {
+	names := []string{results.FillsOfATenth, results.FillsOfAll, results.WriterAlone, results.LastFills, tradeOfInstrument, results.TradeByID}
+	for _, q := range analyses {
+		names = append(names, q.name)
+	}
+	return slices.ContainsFunc(names, func(name string) bool {
+		what := measure.Case{Name: name}
+		return c.Wants(what, measure.Contestant{System: results.Up}) || c.Wants(what, measure.Contestant{System: results.Postgres})
+	})
 }
 
 func (c *contest) reads(ctx context.Context, ours *up, theirs *postgres) error {
@@ -102,7 +116,7 @@ func (c *contest) lookups(ctx context.Context, sought []timed, ours, theirs syst
 		ask  lookup
 	}{
 		{results.LastFills, lastFills},
-		{"a trade by its id and instrument", func(ctx context.Context, s system, random *rand.Rand) ([]string, error) {
+		{tradeOfInstrument, func(ctx context.Context, s system, random *rand.Rand) ([]string, error) {
 			t := &sought[random.IntN(len(sought))]
 			return s.trade(ctx, t.IDText, t.Instrument)
 		}},

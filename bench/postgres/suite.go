@@ -52,6 +52,9 @@ func run(ctx context.Context, b *measure.Bench) error {
 	if err := c.withBoth(ctx, "writes", c.writes); err != nil {
 		return err
 	}
+	if !c.wantsReads() {
+		return nil
+	}
 	return c.withBoth(ctx, "reads", c.reads)
 }
 

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/bench/child"
 	"github.com/countinghouse/countinghouse/bench/spot"
 	"github.com/countinghouse/countinghouse/feedpb"
@@ -80,6 +81,27 @@ func (u *up) store(ctx context.Context, trades []timed) error {
 	}
 	_, err := sidecarpb.NewSidecarClient(u.conn).Publish(ctx, request)
 	return err
+}
+
+// joined is up with Go's Writer as its client.
+type joined struct {
+	*up
+	writer *countinghouse.Writer
+}
+
+func (j joined) store(ctx context.Context, trades []timed) error {
+	for i, t := range trades {
+		if _, err := j.writer.PublishWith(ctx, countinghouse.PublishOptions{Time: t.at, Durable: i == len(trades)-1}, t.Trade); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// settle also lets the plain client go on after the writer's numbers.
+func (j joined) settle(ctx context.Context) error {
+	j.sequence.Store(j.writer.Sequence())
+	return j.up.settle(ctx)
 }
 
 func (u *up) lastFills(ctx context.Context, account string) ([]string, error) {

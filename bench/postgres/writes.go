@@ -36,11 +36,17 @@ func newTrades(random *rand.Rand, n int) []timed {
 
 // writes lets PostgreSQL go without the indexes that the lookups need. It has only its key.
 func (c *contest) writes(ctx context.Context, ours *up, theirs *postgres) error {
+	writer, err := countinghouse.OpenWriter(ctx, countinghouse.WriterOptions{Servers: []string{ours.conn.Target()}})
+	if err != nil {
+		return err
+	}
+	defer writer.Close()
 	for _, w := range []struct {
 		name           string
 		callers, batch int
-	}{{results.OneAtATime, 1, 1}, {results.ManyCallers, 64, 1}, {results.InBatches, 1, 1000}} {
-		err := c.compare(ctx, measure.Case{Name: w.name, Unit: "/s"}, ours, theirs, func(ctx context.Context, s system) (measure.Sample, error) {
+		ours           system
+	}{{results.OneAtATime, 1, 1, ours}, {results.ManyCallers, 64, 1, ours}, {results.OneWriter, 64, 1, joined{ours, writer}}, {results.InBatches, 1, 1000, ours}} {
+		err := c.compare(ctx, measure.Case{Name: w.name, Unit: "/s"}, w.ours, theirs, func(ctx context.Context, s system) (measure.Sample, error) {
 			calls, err := c.repeat(w.callers, func(random *rand.Rand) error { return s.store(ctx, newTrades(random, w.batch)) })
 			return measure.Sample{Value: calls * float64(w.batch)}, err
 		})

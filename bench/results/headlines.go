@@ -26,6 +26,7 @@ type words [2]string
 const (
 	OneAtATime  = "durable trades, one at a time"
 	ManyCallers = "durable trades from 64 callers"
+	OneWriter   = "durable trades from 64 callers of one Go Writer"
 	InBatches   = "durable trades, 1,000 at a time"
 	LastFills   = "an account's last 50 fills"
 	TradeByID   = "a trade by its id alone"

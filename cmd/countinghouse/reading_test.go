@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -33,6 +34,10 @@ func TestMain(m *testing.M) {
 	}
 	if len(os.Args) > 1 && slices.Contains([]string{"exchange", "gateway", "sidecar"}, os.Args[1]) {
 		os.Exit(program.Run(context.Background(), newRoot(), os.Args[1:], os.Stdout, os.Stderr))
+	}
+	if len(os.Args) > 1 && os.Args[1] == asEngine {
+		publishRounds(given(strconv.ParseUint(os.Args[2], 10, 32)), os.Args[3:])
+		return
 	}
 	os.Exit(m.Run())
 }

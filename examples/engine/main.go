@@ -1,7 +1,8 @@
-//go:build linux
-
 // Command engine stands for your own matching engine: it stores made-up trades. Kill it at any time and start it again,
-// and each trade is stored once. A second copy with the same -shards and its own -dir waits, and takes over.
+// and each trade is stored once. It publishes to a running "countinghouse up".
+//
+// With -dir it has an outbox of its own instead, which needs Linux. A second copy with the same -shards and another -dir then waits,
+// and takes over.
 package main
 
 import (
@@ -10,7 +11,9 @@ import (
 	"flag"
 	"fmt"
 	"log"
+	"os"
 	"strconv"
+	"strings"
 	"time"
 
 	ch "github.com/countinghouse/countinghouse"
@@ -19,7 +22,7 @@ import (
 // patience bounds each wait for storage.
 const patience = 2 * time.Minute
 
-// open becomes the writer once no other one is alive.
+// open waits while another writer with an outbox is alive.
 func open(o ch.WriterOptions) (*ch.Writer, error) {
 	for ; ; time.Sleep(time.Second) {
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -34,14 +37,18 @@ func open(o ch.WriterOptions) (*ch.Writer, error) {
 
 func main() {
 	var o ch.WriterOptions
-	flag.StringVar(&o.Dir, "dir", "data", "local directory")
-	flag.StringVar(&o.Shards, "shards", "", "shard map (default: an embedded node)")
+	servers := flag.String("servers", "127.0.0.1:7070", "host:port of up or a sidecar, or of both sidecars of a pair with a comma between them")
+	flag.StringVar(&o.Dir, "dir", "", "directory for an outbox in this process, in place of -servers")
+	flag.StringVar(&o.Shards, "shards", "", "with -dir: shard map (default: an embedded node)")
 	flag.StringVar(&o.Engine, "engine", "example", "name of this engine")
 	through := flag.String("through", "1000", "number of the last trade")
 	flag.Parse()
 	last, err := strconv.ParseUint(*through, 10, 64)
 	if err != nil {
 		log.Fatal("-through: ", err)
+	}
+	if o.Dir == "" {
+		o.Servers, o.Key = strings.Split(*servers, ","), os.Getenv("COUNTINGHOUSE_KEY")
 	}
 
 	w, err := open(o)

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-
-	"golang.org/x/sys/unix"
 )
 
 // Take waits until nobody else edits the file at path. It locks a hidden file beside it, because every user who can read
@@ -17,7 +15,7 @@ func Take(path string) (unlock func(), err error) {
 		return nil, err
 	}
 	unlock = func() { _ = lock.Close() } // nothing is written to it
-	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX); err != nil {
+	if err := lockAlone(lock); err != nil {
 		unlock()
 		return nil, fmt.Errorf("lock %s: %w", path, err)
 	}
