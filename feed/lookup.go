@@ -214,7 +214,7 @@ func (s Source) sheet(ctx context.Context, v Viewer, q *Question, before rank) (
 			break
 		}
 	}
-	if err := l.explainText(ctx, before); err != nil {
+	if err := l.explainDoubt(before); err != nil {
 		return nil, lookupStatus(err)
 	}
 	l.cut(l.fitting(q.limit()))
@@ -237,7 +237,7 @@ type looking struct {
 	q      *Question
 	stream string // of the question's instrument
 	slab   wire.Slab[feedpb.Found]
-	label  *label // of the question's text; nil before the first search
+	twin   *twin // of the question's id; nil before the first search
 
 	// Of the last search.
 	answer *client.Found
@@ -259,10 +259,10 @@ func (l *looking) searchOn(ctx context.Context) error {
 	}
 	h, err := l.find(ctx, query)
 	if err == nil {
-		err = l.addNumbered(ctx, h, query)
+		err = l.addTwin(ctx, h, query)
 	}
 	if err == nil && l.q.Lookup == Fills {
-		err = l.checkOwner(ctx, cmp.Or(l.label.number, query.Id))
+		err = l.checkOwner(ctx, query.Id, l.twin.number)
 	}
 	if err == nil && l.q.Lookup == OrderEvents {
 		err = l.addRejections(ctx, h, query)

@@ -17,6 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/record/busts"
+	"github.com/countinghouse/countinghouse/recorder/catalog"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -41,14 +42,9 @@ func newPairing() pairing { return pairing{make(map[uint64]undoing), make(map[ui
 
 // addBusts completes the trades and busts on the sheet from an index on.
 func (l *looking) addBusts(ctx context.Context, h *hits, first int) error {
-	suspects := slices.Clone(h.busts)
-	for _, rs := range h.events {
-		if isBust(&rs[0]) {
-			suspects = append(suspects, rs)
-		}
-	}
-	if len(suspects) == 0 {
-		return nil
+	suspects, err := l.suspects(ctx, h)
+	if err != nil || len(suspects) == 0 {
+		return err
 	}
 	p, settled := newPairing(), map[tradeKey]bool{}
 	trimmed := map[uint64]bool{} // the trades that have left the shards since the first search
@@ -58,7 +54,6 @@ func (l *looking) addBusts(ctx context.Context, h *hits, first int) error {
 		if b.TradeID == 0 {
 			p.undone[b.MakerOrderID], p.referents[b.GlobalSeq] = undoing{bust: rs}, referent{undoes: b.MakerOrderID}
 		} else if !settled[key] {
-			settled[key] = true
 			n, err := l.findNamesakes(ctx, key, 0)
 			if err == nil {
 				err = l.noteLost(n, h, trimmed)
@@ -68,6 +63,9 @@ func (l *looking) addBusts(ctx context.Context, h *hits, first int) error {
 			}
 			if err != nil {
 				return err
+			}
+			for _, key := range n.keys {
+				settled[key] = true
 			}
 		}
 	}
@@ -89,6 +87,40 @@ func (l *looking) addBusts(ctx context.Context, h *hits, first int) error {
 	return nil
 }
 
+// suspects returns the busts among some hits, and the trades whose busts may lie under a twin.
+func (l *looking) suspects(ctx context.Context, h *hits) ([][]record.Record, error) {
+	all := slices.Clone(h.busts)
+	mayBeSplit, err := l.mayBeSplit(ctx, catalog.TradeID)
+	if err != nil {
+		return nil, err
+	}
+	for _, rs := range h.events {
+		var other twin
+		if mayBeSplit && likeExchange(rs[0].Type) == record.TypeTradeExecuted {
+			other, err = l.twinOfTrade(ctx, rs)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if other.doubt != noDoubt {
+			l.omission = "a bust that gives its trade's text with a number may be missing: " + causes[other.doubt]
+		}
+		if isBust(&rs[0]) || other.number != 0 {
+			all = append(all, rs)
+		}
+	}
+	return all, nil
+}
+
+// twinOfTrade takes a trade or a bust. One without a text has no twin, because it fits only by its number.
+func (l *looking) twinOfTrade(ctx context.Context, rs []record.Record) (twin, error) {
+	id, err := ownID(pointers(rs))
+	if err != nil || id.Text == 0 {
+		return twin{}, err
+	}
+	return l.twinOf(ctx, id)
+}
+
 // describe says of a foreign engine's bust what it undoes.
 func (l *looking) describe(e *feedpb.Event, p pairing) {
 	if !l.known.isExchange() {
@@ -103,11 +135,12 @@ type tradeKey struct {
 
 func keyOf(r *record.Record) tradeKey { return tradeKey{r.Instrument, r.TradeExecuted().TradeID} }
 
-// namesakes are the trades and busts with one key that the shards have.
+// namesakes are the trades and busts with one id that the shards have.
 type namesakes struct {
-	key    tradeKey
-	events [][]record.Record   // the newest first
-	trim   *storagepb.Findings // the part whose trimmed records may have the key and go furthest, or nil
+	keys      []tradeKey          // the id's, and those of its twins
+	events    [][]record.Record   // the newest first
+	trim      *storagepb.Findings // the part whose trimmed records may have a key and go furthest, or nil
+	lacksTwin bool
 }
 
 // tooManyNamesakes is an error with a gRPC status.
@@ -122,24 +155,58 @@ func (key tooManyNamesakes) GRPCStatus() *status.Status {
 
 // findNamesakes searches below a global sequence number, or everywhere if that is 0.
 func (l *looking) findNamesakes(ctx context.Context, key tradeKey, before uint64) (*namesakes, error) {
-	n := &namesakes{key: key}
+	n := &namesakes{keys: []tradeKey{key}}
+	for i := 0; i < len(n.keys); i++ {
+		found, err := l.addNamesakes(ctx, n, n.keys[i], before)
+		if err == nil {
+			err = l.addTwinKeys(ctx, n, found)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return n, nil
+}
+
+// addNamesakes adds the events with one key, and returns them.
+func (l *looking) addNamesakes(ctx context.Context, n *namesakes, key tradeKey, before uint64) (found [][]record.Record, _ error) {
 	query := &storagepb.FindQuery{Sought: storagepb.Sought_SOUGHT_TRADES, Id: key.id, Instrument: key.instrument.String(), Before: before, Limit: pageEventsMax}
 	for query.Before != 1 {
 		h, err := l.find(ctx, query)
 		if err != nil {
 			return nil, err
 		}
-		n.events, query.Before = append(n.events, h.events...), h.floor+1
+		found, query.Before = append(found, h.events...), h.floor+1
 		for _, part := range l.answer.Parts {
 			if part.TrimmedGlobalSeq > n.trim.GetTrimmedGlobalSeq() {
 				n.trim = part
 			}
 		}
-		if len(n.events) > namesakesMax {
+		if len(n.events)+len(found) > namesakesMax {
 			return nil, tooManyNamesakes(key)
 		}
 	}
-	return n, nil
+	n.events = union(n.events, found)
+	return found, nil
+}
+
+func (l *looking) addTwinKeys(ctx context.Context, n *namesakes, events [][]record.Record) error {
+	mayBeSplit, err := l.mayBeSplit(ctx, catalog.TradeID)
+	if err != nil || !mayBeSplit {
+		return err
+	}
+	for _, rs := range events {
+		other, err := l.twinOfTrade(ctx, rs)
+		if err != nil {
+			return err
+		}
+		n.lacksTwin = n.lacksTwin || other.doubt != noDoubt
+		key := tradeKey{rs[0].Instrument, other.number}
+		if key.id != 0 && !slices.Contains(n.keys, key) {
+			n.keys = append(n.keys, key)
+		}
+	}
+	return nil
 }
 
 // index returns the place of an event, or -1.
@@ -157,7 +224,7 @@ func (l *looking) noteLost(n *namesakes, earlier *hits, trimmed map[uint64]bool)
 	for _, rs := range earlier.events {
 		r := &rs[0]
 		isTrade := likeExchange(r.Type) == record.TypeTradeExecuted
-		if !isTrade || keyOf(r) != n.key || n.index(r.GlobalSeq) >= 0 {
+		if !isTrade || !slices.Contains(n.keys, keyOf(r)) || n.index(r.GlobalSeq) >= 0 {
 			continue
 		}
 		if r.GlobalSeq > n.trim.GetTrimmedGlobalSeq() {
@@ -171,12 +238,12 @@ func (l *looking) noteLost(n *namesakes, earlier *hits, trimmed map[uint64]bool)
 
 // pairNamesakes notes the trade of each bust.
 func (l *looking) pairNamesakes(ctx context.Context, n *namesakes, p pairing) error {
-	all, mayLackTrades := n.events, n.trim != nil
+	all, mayLackTrades := n.events, n.trim != nil || n.lacksTwin
 	events, err := l.convert(ctx, all, Viewer{All: true})
 	if err != nil {
 		return err
 	}
-	bySize, isDoubtful := map[string][]*feedpb.Event{}, false
+	bySize, isUndone, isDoubtful := map[string][]*feedpb.Event{}, map[uint64]bool{}, false
 	for i, e := range slices.Backward(events) {
 		if t := e.GetTrade(); t != nil {
 			bySize[sizeOf(t)] = append(bySize[sizeOf(t)], e)
@@ -184,24 +251,38 @@ func (l *looking) pairNamesakes(ctx context.Context, n *namesakes, p pairing) er
 		}
 		var best busts.Candidate
 		for _, trade := range bySize[sizeOf(e.GetBust())] {
-			best = busts.Better(best, busts.Candidate{
-				GlobalSeq: trade.GlobalSeq, HasAccounts: hasAccounts(trade.GetTrade(), e.GetBust()), IsUndone: p.undone[trade.GlobalSeq].bust != nil,
-			})
+			if hasID(trade.GetTrade(), e.GetBust()) {
+				best = busts.Better(best, busts.Candidate{
+					GlobalSeq: trade.GlobalSeq, HasAccounts: hasAccounts(trade.GetTrade(), e.GetBust()), IsUndone: isUndone[trade.GlobalSeq],
+				})
+			}
 		}
-		mayMeanTrimmed := mayLackTrades && !best.IsBest()
+		mayMeanUnseen := mayLackTrades && !best.IsBest()
 		if best.GlobalSeq == 0 {
-			p.referents[e.GlobalSeq] = referent{isUnknown: mayMeanTrimmed, undoesNothing: !mayMeanTrimmed}
+			p.referents[e.GlobalSeq] = referent{isUnknown: mayMeanUnseen, undoesNothing: !mayMeanUnseen}
 			continue
 		}
-		isDoubtful = isDoubtful || mayMeanTrimmed // later busts choose among what this one leaves
+		isDoubtful = isDoubtful || mayMeanUnseen // later busts choose among what this one leaves
 		trade := all[n.index(best.GlobalSeq)][0].TradeExecuted()
 		f := referent{maker: trade.MakerAccount, taker: trade.TakerAccount, isUnknown: isDoubtful}
 		if !isDoubtful {
 			f.undoes = best.GlobalSeq
 		}
+		isUndone[best.GlobalSeq] = true
 		p.undone[best.GlobalSeq], p.referents[e.GlobalSeq] = undoing{all[i], isDoubtful}, f
 	}
 	return nil
+}
+
+func hasID(trade, bust *feedpb.Trade) bool {
+	if trade.TradeId == bust.TradeId {
+		return true
+	}
+	if trade.TradeText == "" || trade.TradeText != bust.TradeText {
+		return false
+	}
+	derived := record.TextID(trade.TradeText)
+	return trade.TradeId == derived || bust.TradeId == derived
 }
 
 func hasAccounts(trade, bust *feedpb.Trade) bool {

@@ -165,11 +165,14 @@ func (l *looking) since(ctx context.Context, account, at uint64) (uint64, error)
 }
 
 // checkOwner refuses a trader the fills of another participant's account.
-func (l *looking) checkOwner(ctx context.Context, account uint64) error {
+func (l *looking) checkOwner(ctx context.Context, account, twin uint64) error {
 	if l.All {
 		return nil
 	}
 	since, err := l.since(ctx, account, never)
+	if err == nil && since == never && twin != 0 {
+		since, err = l.since(ctx, twin, never)
+	}
 	if err == nil && since == never {
 		return status.Errorf(codes.PermissionDenied, "%d is not an account of your participant", account)
 	}
@@ -205,7 +208,7 @@ func (l *looking) shown(ctx context.Context, events [][]record.Record, v Viewer)
 		}
 		var earlier referent
 		if refersBack := isBust(r) || lacksAccount(r); refersBack && !l.known.isExchange() {
-			earlier, err = l.findReferent(ctx, r)
+			earlier, err = l.findReferent(ctx, pointers(rs))
 		}
 		if err != nil {
 			return nil, err

@@ -165,7 +165,7 @@ func (s Source) resolve(ctx context.Context, text string) (p position, journal *
 	case err != nil:
 		return p, nil, err
 	case text == Oldest:
-		p.globalSeq, _, err = s.oldest(ctx, journal)
+		p.globalSeq, _, err = history.Of(s.Storage).Oldest(ctx, journal)
 	case text == Now:
 		p.globalSeq, err = s.end(ctx, journal)
 	case p.history != "" && journal.GetIdentity().Name() != "": // a journal that is only short may be repaired
@@ -182,23 +182,6 @@ func (s Source) end(ctx context.Context, journal *storagepb.JournalState) (uint6
 	}
 	ends, err := history.Of(s.Storage).ReadEnds(ctx, nil)
 	return ends.GlobalSeq(), err
-}
-
-// oldest returns the lowest position that can be followed, and where the earlier records are.
-func (s Source) oldest(ctx context.Context, journal *storagepb.JournalState) (globalSeq uint64, lake string, err error) {
-	if journal.IsOpen() && journal.Start == 0 {
-		return 0, "", nil
-	}
-	ends, err := history.Of(s.Storage).ReadEnds(ctx, nil)
-	for _, end := range ends {
-		if end.TrimmedGlobalSeq > globalSeq {
-			globalSeq, lake = end.TrimmedGlobalSeq, end.Where
-		}
-	}
-	if journal.IsOpen() {
-		globalSeq = min(globalSeq, journal.Start)
-	}
-	return globalSeq, lake, err
 }
 
 // The reasons of a PositionError. Their texts are those of feedpb.PositionError.Reason.
@@ -255,7 +238,7 @@ func (s Source) errTrimmed(ctx context.Context, after uint64) error {
 	if err != nil {
 		return err
 	}
-	oldest, lake, err := s.oldest(ctx, journal)
+	oldest, lake, err := history.Of(s.Storage).Oldest(ctx, journal)
 	if err != nil {
 		return err
 	}

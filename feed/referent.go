@@ -16,7 +16,7 @@ import (
 // referent is the earlier trade or order of an event. The zero value says nothing.
 type referent struct {
 	maker, taker uint64 // its accounts; those of an order are the same
-	isUnknown    bool   // it may be trimmed
+	isUnknown    bool   // it may be trimmed, or lie under an unknown twin
 
 	undoes        uint64 // see feedpb.Event
 	undoesNothing bool
@@ -42,8 +42,9 @@ func lacksAccount(r *record.Record) bool {
 // isImportsBust reports whether r names its trade by its global sequence number.
 func isImportsBust(r *record.Record) bool { return isBust(r) && r.TradeExecuted().TradeID == 0 }
 
-// findReferent takes a bust of a foreign engine, or a record for which lacksAccount is true.
-func (s Source) findReferent(ctx context.Context, r *record.Record) (referent, error) {
+// findReferent takes a bust of a foreign engine, or a record for which lacksAccount is true. Its details follow it.
+func (s Source) findReferent(ctx context.Context, rs []*record.Record) (referent, error) {
+	r := rs[0]
 	if isImportsBust(r) {
 		return referent{undoes: r.TradeExecuted().MakerOrderID}, nil
 	}
@@ -54,7 +55,7 @@ func (s Source) findReferent(ctx context.Context, r *record.Record) (referent, e
 	if isBust(r) {
 		return l.tradeOf(ctx, r)
 	}
-	return l.orderOf(ctx, r)
+	return l.orderOf(ctx, rs)
 }
 
 func (l *looking) tradeOf(ctx context.Context, bust *record.Record) (referent, error) {
@@ -75,31 +76,56 @@ func (l *looking) tradeOf(ctx context.Context, bust *record.Record) (referent, e
 // orderEventsAtOnce is how many of an order's events one search asks for. Mostly the newest names its account.
 const orderEventsAtOnce = 16
 
-// orderOf reads an order's events backwards, until one names its account or is its entry.
-func (l *looking) orderOf(ctx context.Context, later *record.Record) (f referent, err error) {
-	order := later.OrderInsert().OrderID
+// orderOf looks under the event's own number first, and then under its twin.
+func (l *looking) orderOf(ctx context.Context, rs []*record.Record) (referent, error) {
+	later := rs[0]
+	own, isFound, err := l.lastAccount(ctx, later, later.OrderInsert().OrderID)
+	if err != nil || isFound {
+		return own, err
+	}
+	id, err := ownID(rs)
+	if err != nil {
+		return own, err
+	}
+	other, err := l.twinOf(ctx, id)
+	if err != nil {
+		return own, err
+	}
+	mayBeOtherOrder := other.number != 0 && !id.IsAlone() && !record.IsHash(other.number) // the text spells a number
+	switch {
+	case other.doubt != noDoubt, mayBeOtherOrder:
+		return referent{isUnknown: true}, nil
+	case other.number == 0:
+		return own, nil
+	}
+	f, _, err := l.lastAccount(ctx, later, other.number)
+	return f, err
+}
+
+// lastAccount reads an order's events backwards, until one names its account or is its entry.
+func (l *looking) lastAccount(ctx context.Context, later *record.Record, order uint64) (f referent, isFound bool, err error) {
 	query := &storagepb.FindQuery{Sought: storagepb.Sought_SOUGHT_ORDER, Id: order, Instrument: later.Instrument.String(), Before: later.GlobalSeq, Limit: orderEventsAtOnce}
 	for read := 0; query.Before != 1; query.Limit = pageEventsMax {
 		h, err := l.find(ctx, query)
 		if err != nil {
-			return f, err
+			return f, false, err
 		}
 		for _, rs := range h.events {
 			for _, stated := range ordersIn(&rs[0]) {
 				if stated.order == order {
-					return referent{maker: stated.account, taker: stated.account}, nil
+					return referent{maker: stated.account, taker: stated.account}, true, nil
 				}
 			}
 		}
 		read, query.Before = read+len(h.events), h.floor+1
 		if read > namesakesMax {
-			return referent{isUnknown: true}, nil
+			return referent{isUnknown: true}, true, nil
 		}
 		for _, part := range l.answer.Parts {
 			f.isUnknown = f.isUnknown || part.TrimmedGlobalSeq != 0
 		}
 	}
-	return f, nil
+	return f, false, nil
 }
 
 // orderAccount says whose an order is. The order 0 is none.
@@ -146,13 +172,14 @@ func (known recentOrders) learn(r *record.Record) {
 }
 
 // referentOf looks only for what the consumer needs.
-func (s *selection) referentOf(ctx context.Context, r *record.Record) (referent, error) {
+func (s *selection) referentOf(ctx context.Context, rs []*record.Record) (referent, error) {
+	r := rs[0]
 	getsAllAccounts := s.sight.All && len(s.accounts) == 0
 	switch {
 	case s.units.foreign == nil:
 		return referent{}, nil
 	case isBust(r):
-		return s.searchReferent(ctx, r)
+		return s.searchReferent(ctx, rs)
 	case getsAllAccounts || !lacksAccount(r):
 		return referent{}, nil
 	}
@@ -163,12 +190,12 @@ func (s *selection) referentOf(ctx context.Context, r *record.Record) (referent,
 	if isKnown {
 		return referent{maker: account, taker: account}, nil
 	}
-	return s.searchReferent(ctx, r)
+	return s.searchReferent(ctx, rs)
 }
 
 // searchReferent does not wait for a restored cluster, which nobody can search until it has a writer.
-func (s *selection) searchReferent(ctx context.Context, r *record.Record) (referent, error) {
-	if !s.isSearchable && !isImportsBust(r) {
+func (s *selection) searchReferent(ctx context.Context, rs []*record.Record) (referent, error) {
+	if !s.isSearchable && !isImportsBust(rs[0]) {
 		asking, cancel := context.WithTimeout(ctx, answerWait)
 		defer cancel()
 		journal, err := s.units.Storage.Journal(asking)
@@ -177,7 +204,7 @@ func (s *selection) searchReferent(ctx context.Context, r *record.Record) (refer
 		}
 		s.isSearchable = true
 	}
-	return s.units.findReferent(ctx, r)
+	return s.units.findReferent(ctx, rs)
 }
 
 // showWith is show for an event with a referent. The owner of a busted trade gets the bust even if it sees neither of its sides.

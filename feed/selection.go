@@ -212,7 +212,7 @@ func (s *selection) begin(ctx context.Context, first *record.Record) (err error)
 	if err != nil || s.units.foreign == nil {
 		return err
 	}
-	return s.findNumbers(ctx)
+	return s.addTwins(ctx)
 }
 
 // transaction returns the selected part of a transaction, without a position.
@@ -254,7 +254,7 @@ func (s *selection) transaction(ctx context.Context, rs []*record.Record) (*feed
 // event converts the first record. It returns nil if that concerns none of the consumer's accounts.
 func (s *selection) event(ctx context.Context, c *converter, rs []*record.Record) (*feedpb.Event, error) {
 	r := rs[0]
-	earlier, err := s.referentOf(ctx, r)
+	earlier, err := s.referentOf(ctx, rs)
 	if err != nil {
 		return nil, err
 	}

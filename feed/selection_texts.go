@@ -5,6 +5,8 @@ package feed
 import (
 	"context"
 	"iter"
+	"maps"
+	"slices"
 	"unsafe"
 
 	"github.com/countinghouse/countinghouse/record"
@@ -18,7 +20,7 @@ type accountTexts struct {
 }
 
 func labelOfAccount(text uint64) catalog.Label {
-	return catalog.Label{Kind: catalog.AccountID, Claim: catalog.HasNumber, Text: text}
+	return catalog.Label{Kind: catalog.AccountID, Claim: catalog.HasNumber, ID: text}
 }
 
 // addText lets the account with a record.TextID pass.
@@ -27,6 +29,35 @@ func (s *selection) addText(id uint64) {
 		s.texts = accountTexts{make(map[uint64]bool), make(map[uint64]bool)}
 	}
 	s.accounts[id], s.texts.ids[id], s.texts.keys[labelOfAccount(id).Key()] = true, true, true
+}
+
+// addTwins lets the twins of the filter's accounts pass.
+func (s *selection) addTwins(ctx context.Context) error {
+	if err := s.findNumbers(ctx); err != nil {
+		return err
+	}
+	return s.findTexts(ctx)
+}
+
+// findTexts lets the texts pass that the catalog has for the filter's numbers. One that spells a number is that account.
+func (s *selection) findTexts(ctx context.Context) error {
+	if len(s.accounts) == 0 {
+		return nil
+	}
+	_, areSplit, err := s.units.findLabel(ctx, catalog.Label{Kind: catalog.AccountID, Claim: catalog.AreSplit})
+	if err != nil || !areSplit {
+		return err
+	}
+	for _, account := range slices.Collect(maps.Keys(s.accounts)) {
+		text, err := s.units.findTwin(ctx, catalog.Label{Kind: catalog.AccountID, Claim: catalog.HasText, ID: account})
+		if err != nil {
+			return err
+		}
+		if record.IsHash(text.number) {
+			s.accounts[text.number] = true
+		}
+	}
+	return nil
 }
 
 // findNumbers lets the numbers pass that the catalog has for the filter's texts.
@@ -50,12 +81,6 @@ func (s *selection) findNumbers(ctx context.Context) error {
 	return nil
 }
 
-func (s Source) findLabel(ctx context.Context, l catalog.Label) (number uint64, isStated bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, answerWait)
-	defer cancel()
-	return catalog.FindLabel(ctx, s.Storage, l)
-}
-
 // accountOrText is account for an id that may be a record.TextID, and so may stand for another number.
 func (s *sight) accountOrText(ctx context.Context, id uint64, isText bool) (bool, error) {
 	own, err := s.account(ctx, id)
@@ -69,6 +94,25 @@ func (s *sight) accountOrText(ctx context.Context, id uint64, isText bool) (bool
 	return s.account(ctx, number)
 }
 
+// lookUp returns the position from which the viewer sees an account. A text that nobody has opened has the owner of its number.
+func (s *sight) lookUp(ctx context.Context, account uint64) (since uint64, err error) {
+	since, err = s.lookUpOpening(ctx, account)
+	if err != nil || since != never || !record.IsHash(account) {
+		return since, err
+	}
+	numbered, err := s.findTwin(ctx, labelOfAccount(account))
+	if err != nil || numbered.number == 0 {
+		return never, err
+	}
+	asking, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	opening, err := catalog.Opening(asking, s.Storage, account)
+	if err != nil || opening != nil {
+		return never, err
+	}
+	return s.lookUpOpening(ctx, numbered.number)
+}
+
 // learnNumber is findNumbers for a label that passes.
 func (s *selection) learnNumber(r *record.Record) {
 	if r.IsNote() && s.texts.keys[r.Note().Account] {
@@ -77,8 +121,8 @@ func (s *selection) learnNumber(r *record.Record) {
 	}
 }
 
-// namesText reports whether the first record's event has one of the filter's texts, whatever number it has. The catalog lacks the
-// labels of v0.8 and earlier, and all but the first number of a text.
+// namesText reports whether the first record's event has one of the filter's texts, whatever number it has. The catalog may lack
+// the label, and has only the first number of a text.
 func (s *selection) namesText(rs []*record.Record) bool {
 	if s.texts.ids == nil || s.units.foreign == nil {
 		return false

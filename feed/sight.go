@@ -127,7 +127,7 @@ func (s *sight) account(ctx context.Context, account uint64) (own bool, err erro
 	return since <= s.at, nil
 }
 
-func (s *sight) lookUp(ctx context.Context, account uint64) (since uint64, err error) {
+func (s *sight) lookUpOpening(ctx context.Context, account uint64) (since uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
 	found, opened := false, false
@@ -161,7 +161,7 @@ func (s *sight) lookUp(ctx context.Context, account uint64) (since uint64, err e
 	return 0, nil
 }
 
-// fromCatalog is lookUp for a foreign engine. Its account may have had a deposit first, or its opening may be trimmed.
+// fromCatalog is lookUpOpening for a foreign engine. Its account may have had a deposit first, or its opening may be trimmed.
 func (s *sight) fromCatalog(ctx context.Context, account uint64) (since uint64, err error) {
 	r, err := catalog.Opening(ctx, s.Storage, account)
 	if r == nil || err != nil {

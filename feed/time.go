@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/history"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -72,7 +73,7 @@ func (s Source) resolveTime(ctx context.Context, text string) (position, *storag
 func (s Source) errTimeTrimmed(ctx context.Context, journal *storagepb.JournalState, text string) error {
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
-	oldest, lake, err := s.oldest(ctx, journal)
+	oldest, lake, err := history.Of(s.Storage).Oldest(ctx, journal)
 	if err != nil {
 		return err
 	}

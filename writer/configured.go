@@ -145,12 +145,8 @@ func (w *Writer) vet(ctx context.Context, c *change, asked map[string]error) err
 
 // relist tries the skipped instruments again, until none is left or the writer stops. Only it changes skipped.
 func (w *Writer) relist() {
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := w.untilStopped()
 	defer cancel()
-	go func() {
-		sleep.Until(ctx, w.stopped)
-		cancel()
-	}()
 	for len(w.skipped) > 0 && sleep.For(ctx, relistEvery) {
 		var pairs []Pair
 		for _, fault := range w.skipped {

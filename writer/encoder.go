@@ -75,6 +75,7 @@ type Encoder struct {
 	packer    record.Packer
 	owners    owners
 	labelling labelling
+	coverage  catalog.Coverage // of the committed transactions
 }
 
 // begin starts a transaction of n entries and perhaps a mark. It stages them in the outbox's upcoming slots if they fit,
@@ -84,7 +85,7 @@ func (e *Encoder) begin(upcoming []record.Record, n int) {
 		upcoming = make([]record.Record, n+1)
 	}
 	e.slots, e.staged, e.planned, e.turn, e.fault = upcoming, e.staged[:0], n, e.turn+1, nil
-	e.ended, e.inAccounts = 0, false
+	e.ended, e.inAccounts, e.labelling.alone = 0, false, 0
 	if e.labelling.values != nil || e.labelling.resolved != nil {
 		e.labelling = labelling{}
 	}
@@ -185,7 +186,7 @@ func (e Stager[D]) Trade(t *Trade[D], kind record.Type) {
 	b.TakerSide, b.MakerOffset, b.TakerOffset = e.optionalSide(t.TakerSide), e.offset(t.MakerOffset), e.offset(t.TakerOffset)
 	marks := e.sideMarks(t, kind)
 	if t.hasDetails() || marks != 0 {
-		e.stageDetails(t, kind, marks)
+		e.stageDetails(t, marks)
 		return
 	}
 	e.checkIDs(e.requiredTradeID(t.ID), t.MakerOrderID|t.TakerOrderID|t.MakerAccount|t.TakerAccount)
@@ -242,7 +243,7 @@ func (e Stager[D]) Order(o *Order[D], kind record.Type) {
 func (e Stager[D]) stageOrderInLots(o *Order[D], kind record.Type) {
 	ids, hasTexts := orderIDs{o.ID, o.ClientOrderID, o.Account}, len(o.IDText)|len(o.ClientOrderText)|len(o.AccountText)|len(o.Data)|len(o.Fields) != 0
 	if hasTexts {
-		ids = e.stageOrderName(kind, ids, o.IDText, o.ClientOrderText, o.AccountText)
+		ids = e.stageOrderName(ids, o.IDText, o.ClientOrderText, o.AccountText)
 	} else {
 		e.checkIDs(o.ID, o.ClientOrderID|o.Account)
 	}
@@ -294,7 +295,7 @@ func (e Stager[D]) Cancel(c *Cancel[D]) {
 func (e Stager[D]) stageCancelInLots(c *Cancel[D]) {
 	ids, hasTexts := orderIDs{c.OrderID, c.ClientOrderID, c.Account}, len(c.OrderText)|len(c.ClientOrderText)|len(c.AccountText)|len(c.Data)|len(c.Fields) != 0
 	if hasTexts {
-		ids = e.stageOrderName(record.TypeOrderCancel, ids, c.OrderText, c.ClientOrderText, c.AccountText)
+		ids = e.stageOrderName(ids, c.OrderText, c.ClientOrderText, c.AccountText)
 	} else {
 		e.checkIDs(c.OrderID, c.ClientOrderID|c.Account)
 	}
@@ -325,7 +326,7 @@ func (e Stager[D]) Amend(a *Amend[D]) {
 func (e Stager[D]) stageAmendInLots(a *Amend[D]) {
 	ids, hasTexts := orderIDs{a.OrderID, a.ClientOrderID, a.Account}, len(a.OrderText)|len(a.ClientOrderText)|len(a.AccountText)|len(a.Data)|len(a.Fields) != 0
 	if hasTexts {
-		ids = e.stageOrderName(record.TypeOrderAmend, ids, a.OrderText, a.ClientOrderText, a.AccountText)
+		ids = e.stageOrderName(ids, a.OrderText, a.ClientOrderText, a.AccountText)
 	} else {
 		e.checkIDs(a.OrderID, a.ClientOrderID|a.Account)
 	}
@@ -407,6 +408,7 @@ func (e Stager[D]) Account(a *Account) {
 func (e *Encoder) stageMark(sequence uint64) {
 	b := e.stage(e.accounts, record.TypeAccountOpened).AccountOpened()
 	b.Foreign, b.Sequence, b.Currency, b.Decimals = 1, sequence, e.money.currency, e.money.decimals
+	b.Participant = e.nextCoverage().Symbol()
 }
 
 // checkIDs takes the id of what an entry is about, and the bits of its optional ids.

@@ -97,7 +97,7 @@ func (e Stager[D]) stageTradeAsSent(t *Trade[D], kind record.Type) *record.Trade
 func (e *Encoder) stageDecimalOrder(s *stream, t record.Type, ids orderIDs, orderText, clientText, accountText string) *record.DecimalOrder {
 	b := e.stage(s, t).DecimalOrder()
 	e.stageTagged(record.TopicClientOrderText, "ClientOrderText", clientText)
-	b.OrderID, b.Account = e.orderID(t, ids.order, orderText), e.idOf(catalog.AccountID, ids.account, accountText)
+	b.OrderID, b.Account = e.idOf(catalog.OrderID, ids.order, orderText), e.idOf(catalog.AccountID, ids.account, accountText)
 	b.ClientOrderID = e.clientID(ids.client, clientText)
 	required := b.OrderID
 	if t == record.TypeRejection {

@@ -142,14 +142,6 @@ type orderIDs struct {
 	order, client, account uint64
 }
 
-// orderID is idOf for the order of an event that has a record of the type t.
-func (e *Encoder) orderID(t record.Type, number uint64, text string) uint64 {
-	if t == record.TypeOrderInsert || t == record.TypeDecimalOrder || t == record.TypeRejection {
-		return e.idOf(catalog.OrderID, number, text)
-	}
-	return e.earlierID(catalog.OrderID, number, text)
-}
-
 // clientID is idOf for a client's order id, and checks it. The number of a text may be above 2^63-1.
 func (e *Encoder) clientID(number uint64, text string) uint64 {
 	if text == "" {
@@ -168,8 +160,8 @@ func (e *Encoder) clientID(number uint64, text string) uint64 {
 }
 
 // stageOrderName completes the ids from their texts, and stages the text of the client's id.
-func (e *Encoder) stageOrderName(t record.Type, ids orderIDs, orderText, clientText, accountText string) orderIDs {
-	ids = orderIDs{e.orderID(t, ids.order, orderText), e.clientID(ids.client, clientText), e.idOf(catalog.AccountID, ids.account, accountText)}
+func (e *Encoder) stageOrderName(ids orderIDs, orderText, clientText, accountText string) orderIDs {
+	ids = orderIDs{e.idOf(catalog.OrderID, ids.order, orderText), e.clientID(ids.client, clientText), e.idOf(catalog.AccountID, ids.account, accountText)}
 	e.checkIDs(ids.order, ids.account)
 	if clientText == "" || !e.checkText("ClientOrderText", clientText, record.OrderNameMax) {
 		return ids
@@ -196,14 +188,10 @@ func (t *Trade[D]) hasDetails() bool {
 }
 
 // stageDetails completes the trade or bust that was staged last.
-func (e Stager[D]) stageDetails(t *Trade[D], kind record.Type, marks record.Marks) {
+func (e Stager[D]) stageDetails(t *Trade[D], marks record.Marks) {
 	event := len(e.staged) - 1
 	b := e.slots[event].TradeExecuted()
-	if kind == record.TypeTradeBusted {
-		b.TradeID = e.earlierID(catalog.TradeID, t.ID, t.IDText)
-	} else {
-		b.TradeID = e.idOf(catalog.TradeID, t.ID, t.IDText)
-	}
+	b.TradeID = e.idOf(catalog.TradeID, t.ID, t.IDText)
 	b.MakerOrderID, b.TakerOrderID = e.idOf(catalog.OrderID, t.MakerOrderID, t.MakerOrderText), e.idOf(catalog.OrderID, t.TakerOrderID, t.TakerOrderText)
 	b.MakerAccount, b.TakerAccount = e.idOf(catalog.AccountID, t.MakerAccount, t.MakerAccountText), e.idOf(catalog.AccountID, t.TakerAccount, t.TakerAccountText)
 	e.checkIDs(e.requiredTradeID(b.TradeID), b.MakerOrderID|b.TakerOrderID|b.MakerAccount|b.TakerAccount)

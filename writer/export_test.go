@@ -9,6 +9,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/recorder"
+	"github.com/countinghouse/countinghouse/recorder/catalog"
 	"github.com/countinghouse/countinghouse/recorder/outbox"
 	"github.com/countinghouse/countinghouse/writer/engine"
 )
@@ -33,6 +34,16 @@ func (w *Writer) ForgetLastSeq(instrument string) { w.streams[instrument].seq-- 
 
 // StageNote gives the transaction's first event a text in notes, as v0.6 stored it.
 func (e *Encoder) StageNote(topic record.Topic, text string) { e.stagePieces(0, topic, text) }
+
+// ForgetLabels stores the staged transaction, and the marks from there on, as v0.8 did.
+func (e *Encoder) ForgetLabels() { e.labelling, e.coverage = labelling{}, catalog.Coverage{} }
+
+// Coverage returns what the writer's next mark says.
+func (w *Writer) Coverage() catalog.Coverage {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.coverage
+}
 
 // Kept returns the number of entries that the writer has for listed instruments.
 func (w *Writer) Kept() int {

@@ -5,14 +5,10 @@ package writer
 // This file keeps an id that is given both as a number and as a text from splitting in two; see catalog.Label.
 
 import (
-	"context"
-	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/recorder/catalog"
-	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/writer/engine"
 )
 
@@ -35,19 +31,20 @@ type labelling struct {
 	values map[uint64]record.Symbol // the same, by key
 	counts labelCounts              // of added
 
-	doubts   []doubt
+	alone    catalog.Kinds     // see catalog.Coverage
 	resolved map[uint64]uint64 // in a repeated transaction, the numbers that accounts have got, by record.TextID
-}
-
-// doubt is the id of an earlier trade or order, which a bust or an order's event is the first to give in both forms.
-type doubt struct {
-	kind       catalog.IDKind
-	text       string
-	instrument record.Symbol
 }
 
 func (e *Encoder) hasLabels(kind catalog.IDKind) bool {
 	return e.owners.labels[kind]+e.labelling.counts[kind] > 0
+}
+
+func (e *Encoder) isFullOfLabels(kind catalog.IDKind) bool {
+	labelsMax := otherLabelsMax
+	if kind == catalog.AccountID {
+		labelsMax = accountLabelsMax
+	}
+	return e.owners.labels[kind]+e.labelling.counts[kind] >= labelsMax
 }
 
 func (e *Encoder) findLabel(l catalog.Label) (number uint64, isStated bool) {
@@ -59,13 +56,13 @@ func (e *Encoder) findLabel(l catalog.Label) (number uint64, isStated bool) {
 	return catalog.LabelNumber(value), isStated
 }
 
-func (e *Encoder) claims(kind catalog.IDKind, claim catalog.Claim, text uint64) bool {
-	_, isStated := e.findLabel(catalog.Label{Kind: kind, Claim: claim, Text: text})
+func (e *Encoder) claims(kind catalog.IDKind, claim catalog.Claim, id uint64) bool {
+	_, isStated := e.findLabel(catalog.Label{Kind: kind, Claim: claim, ID: id})
 	return isStated
 }
 
 func (e *Encoder) addLabel(l catalog.Label, number uint64) {
-	if e.claims(l.Kind, l.Claim, l.Text) {
+	if e.claims(l.Kind, l.Claim, l.ID) {
 		return
 	}
 	if e.labelling.values == nil {
@@ -84,48 +81,69 @@ func (e *Encoder) idOf(kind catalog.IDKind, number uint64, text string) uint64 {
 	case number == 0:
 		return e.numberOfText(kind, text)
 	}
-	e.label(kind, number, text)
-	return number
-}
-
-// earlierID is idOf for the trade of a bust, and for the order of a trigger, an amend or a cancel.
-func (e *Encoder) earlierID(kind catalog.IDKind, number uint64, text string) uint64 {
-	if number == 0 || text == "" {
-		return e.idOf(kind, number, text)
-	}
-	isFirst := e.label(kind, number, text)
-	if isFirst {
-		e.labelling.doubts = append(e.labelling.doubts, doubt{kind, strings.Clone(text), e.current.symbol})
-	}
-	return number
-}
-
-// label notes the number of a text. It reports whether the catalog gets that text now.
-func (e *Encoder) label(kind catalog.IDKind, number uint64, text string) (isFirst bool) {
-	derived := record.TextID(text)
-	if number == derived || e.repeats {
-		return false
-	}
-	first, isKnown := e.findLabel(catalog.Label{Kind: kind, Claim: catalog.HasNumber, Text: derived})
-	labelsMax := otherLabelsMax
-	if kind == catalog.AccountID {
-		labelsMax = accountLabelsMax
-	}
-	isFull := e.owners.labels[kind]+e.labelling.counts[kind] >= labelsMax
+	id := catalog.ID{Kind: kind, Number: number, Text: record.TextID(text)}
+	isFirstOfOpened := kind == catalog.AccountID && e.isOpenedByText(id.Text) && !e.claims(kind, catalog.HasNumber, id.Text)
 	switch {
-	case isKnown && first == number:
-	case isKnown:
-		e.addLabel(catalog.Label{Kind: kind, Claim: catalog.HasSeveral, Text: derived}, 0)
-	case kind == catalog.AccountID && e.isOpenedByText(derived):
+	case e.repeats:
+	case isFirstOfOpened && !id.IsAlone():
 		e.refuse("the account %.40q was opened without a number: go on giving only its text", strings.Clone(text))
-	case isFull:
-		e.addLabel(catalog.Label{Kind: kind, Claim: catalog.AreTooMany}, 0)
 	default:
-		e.addLabel(catalog.Label{Kind: kind, Claim: catalog.AreGiven}, 0)
-		e.addLabel(catalog.Label{Kind: kind, Claim: catalog.HasNumber, Text: derived}, number)
-		return true
+		e.noteID(id)
 	}
-	return false
+	return number
+}
+
+// noteID adds the labels that a stored id needs. The order of the ids does not matter.
+func (e *Encoder) noteID(id catalog.ID) {
+	if id.IsAlone() {
+		e.noteAlone(id)
+		return
+	}
+	first, isKnown := e.findLabel(catalog.Label{Kind: id.Kind, Claim: catalog.HasNumber, ID: id.Text})
+	switch {
+	case isKnown && first == id.Number:
+		return
+	case isKnown:
+		e.addLabel(catalog.Label{Kind: id.Kind, Claim: catalog.HasSeveral, ID: id.Text}, 0)
+	case e.isFullOfLabels(id.Kind):
+		e.addLabel(catalog.Label{Kind: id.Kind, Claim: catalog.AreTooMany}, 0)
+	default:
+		e.addLabel(catalog.Label{Kind: id.Kind, Claim: catalog.AreGiven}, 0)
+		e.addLabel(catalog.Label{Kind: id.Kind, Claim: catalog.HasNumber, ID: id.Text}, id.Number)
+	}
+	if e.nextCoverage().Alone.Has(id.Kind) {
+		e.noteSplit(id)
+	}
+}
+
+func (e *Encoder) noteAlone(id catalog.ID) {
+	e.labelling.alone.Add(id.Kind)
+	if !e.hasLabels(id.Kind) || !e.labelling.alone.Has(id.Kind) {
+		return
+	}
+	number, isKnown := e.findLabel(catalog.Label{Kind: id.Kind, Claim: catalog.HasNumber, ID: id.Text})
+	if isKnown {
+		e.noteSplit(catalog.ID{Kind: id.Kind, Number: number, Text: id.Text})
+	} else if e.claims(id.Kind, catalog.AreTooMany, 0) {
+		e.addLabel(catalog.Label{Kind: id.Kind, Claim: catalog.AreSplit}, 0)
+	}
+}
+
+// noteSplit lets a number find the events that have only its text.
+func (e *Encoder) noteSplit(id catalog.ID) {
+	e.addLabel(catalog.Label{Kind: id.Kind, Claim: catalog.AreSplit}, 0)
+	switch {
+	case e.claims(id.Kind, catalog.HasText, id.Number):
+	case e.isFullOfLabels(id.Kind):
+		e.addLabel(catalog.Label{Kind: id.Kind, Claim: catalog.AreTooMany}, 0)
+	default:
+		e.addLabel(catalog.Label{Kind: id.Kind, Claim: catalog.HasText, ID: id.Number}, id.Text)
+	}
+}
+
+// nextCoverage returns the coverage after the staged transaction.
+func (e *Encoder) nextCoverage() catalog.Coverage {
+	return catalog.Coverage{IsComplete: e.coverage.IsComplete, Alone: e.coverage.Alone | e.labelling.alone}
 }
 
 func (e *Encoder) isOpenedByText(derived uint64) bool {
@@ -137,9 +155,10 @@ func (e *Encoder) isOpenedByText(derived uint64) bool {
 func (e *Encoder) numberOfText(kind catalog.IDKind, text string) uint64 {
 	derived := record.TextID(text)
 	if !e.hasLabels(kind) {
+		e.labelling.alone.Add(kind)
 		return derived
 	}
-	number, isKnown := e.findLabel(catalog.Label{Kind: kind, Claim: catalog.HasNumber, Text: derived})
+	number, isKnown := e.findLabel(catalog.Label{Kind: kind, Claim: catalog.HasNumber, ID: derived})
 	switch name := idNames[kind]; {
 	case e.repeats && isKnown && kind == catalog.AccountID:
 		if e.labelling.resolved == nil {
@@ -148,6 +167,8 @@ func (e *Encoder) numberOfText(kind catalog.IDKind, text string) uint64 {
 		e.labelling.resolved[derived] = number
 		return number
 	case e.repeats:
+	case isKnown && kind == catalog.AccountID && e.isOpenedByText(derived): // v0.8 took its number too, which has no owner
+		e.noteAlone(catalog.ID{Kind: kind, Number: derived, Text: derived})
 	case isKnown && e.claims(kind, catalog.HasSeveral, derived):
 		e.refuse("the %s %.40q has been given with several numbers: give its number too", name, strings.Clone(text))
 	case isKnown && kind == catalog.AccountID:
@@ -156,6 +177,8 @@ func (e *Encoder) numberOfText(kind catalog.IDKind, text string) uint64 {
 		e.refuse("the %s %.40q has been given with the number %d: give that number too", name, strings.Clone(text), number)
 	case e.claims(kind, catalog.AreTooMany, 0):
 		e.refuse("the %s %.40q may have been given with a number, as so many have that they are not kept: give its number too", name, strings.Clone(text))
+	default:
+		e.labelling.alone.Add(kind)
 	}
 	return derived
 }
@@ -167,50 +190,4 @@ func (e *Encoder) stageLabels() error {
 		e.inAccounts = true
 	}
 	return e.fault
-}
-
-// namesakesRead is how many events with an order's id are read to find one that is no rejection.
-const namesakesRead = 64
-
-// settle returns an error if an earlier trade or order has only the text of a doubt. No reader would connect the two events.
-func (w *Writer) settle(doubts []doubt) error {
-	ctx, cancel := context.WithTimeout(context.Background(), storageWait)
-	defer cancel()
-	if err := w.WaitDurable(ctx); err != nil {
-		return err
-	}
-	for _, d := range doubts {
-		hasOnlyText, err := w.hasOnlyText(ctx, d)
-		if err != nil {
-			return fmt.Errorf("look for the %s %.40q: %w", idNames[d.kind], d.text, err)
-		}
-		if hasOnlyText {
-			return fmt.Errorf("%w: the %s %.40q has been given without a number: give only its text", ErrInvalid, idNames[d.kind], d.text)
-		}
-	}
-	return nil
-}
-
-func (w *Writer) hasOnlyText(ctx context.Context, d doubt) (bool, error) {
-	query := &storagepb.FindQuery{Sought: storagepb.Sought_SOUGHT_ORDER, Id: record.TextID(d.text), Instrument: d.instrument.String(), Limit: namesakesRead}
-	if d.kind == catalog.TradeID {
-		query.Sought = storagepb.Sought_SOUGHT_TRADES
-	}
-	if !record.IsHash(query.Id) { // the events that it would find have that as their number
-		return false, nil
-	}
-	found, err := w.recorder.Client().Find(ctx, query)
-	if err != nil {
-		return false, err
-	}
-	for _, part := range found.Parts {
-		events, err := part.Events.Split()
-		if err != nil {
-			return false, err
-		}
-		if slices.ContainsFunc(events, func(rs []record.Record) bool { return rs[0].Instrument == d.instrument }) {
-			return true, nil
-		}
-	}
-	return false, nil
 }

@@ -71,6 +71,9 @@ func Open(ctx context.Context, o Options) (*Writer, error) {
 	if err := w.open(ctx, &o); err != nil {
 		return nil, errors.Join(fmt.Errorf("open a writer: %w", err), w.release())
 	}
+	if end := w.outbox.Published(); !w.coverage.IsComplete {
+		w.keeping.Go(func() { w.learnLabels(end) })
+	}
 	w.keeping.Go(w.keep)
 	w.keeping.Go(w.relist)
 	return w, nil
@@ -237,6 +240,7 @@ func (w *Writer) resume(ctx context.Context, o *Options) error {
 		if err := o.checkPairs(); err != nil {
 			return err
 		}
+		w.coverage.IsComplete = true
 		w.begin(nil, 0)
 		return w.commit(0, w.latest, true)
 	}
@@ -259,7 +263,7 @@ func (w *Writer) resume(ctx context.Context, o *Options) error {
 		w.adopt(s, s.terms)
 	}
 	w.adoptEngineName(state.Terms[engine.Accounts])
-	w.restated, w.formers = state.Restated, state.Formers
+	w.restated, w.formers, w.coverage = state.Restated, state.Formers, state.Coverage
 	for _, owner := range state.Owners {
 		w.owners.add(owner)
 	}
@@ -347,6 +351,16 @@ func (w *Writer) checkpoint() {
 		w.recorder.Checkpoint(w.notedAt, w.noted.LastSeqs())
 		w.noted = nil
 	}
+}
+
+// untilStopped returns a context that also ends when the writer stops.
+func (w *Writer) untilStopped() (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(context.Background())
+	go func() {
+		sleep.Until(ctx, w.stopped)
+		cancel()
+	}()
+	return ctx, cancel
 }
 
 // stop makes all later calls fail. The first reason counts.

@@ -71,7 +71,7 @@ func TestLabelsOutliveTheirWriter(t *testing.T) {
 		wantError(t, w.Publish(w.Sequence()+1, order(0, "five")), ErrInvalid, "number 5")
 		noError(t, w.Publish(w.Sequence()+1, paid, order(0, "six")))
 	}
-	if got := followed(t, w, FollowOptions{Accounts: []uint64{7}, Types: []string{"deposit"}}); len(got) != 3 {
+	if got := followed(t, w, FollowOptions{Accounts: []uint64{7}, Types: []string{"deposit"}}); len(got) != 4 {
 		t.Errorf("account 7 has %d deposits", len(got))
 	}
 

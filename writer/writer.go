@@ -81,7 +81,7 @@ type Writer struct {
 
 // Publish stores a new transaction, or compares a repeated one.
 func (w *Writer) Publish(sequence uint64, entries Entries) error {
-	return w.publish(&position{sequence: sequence}, 0, entries, false)
+	return w.publish(&position{sequence: sequence}, 0, entries)
 }
 
 // PublishAt is Publish with the engine's own time for the transaction, instead of the present.
@@ -89,7 +89,7 @@ func (w *Writer) PublishAt(sequence uint64, at time.Time, entries Entries) error
 	if err := CheckTime(sequence, at); err != nil {
 		return err
 	}
-	return w.publish(&position{sequence: sequence}, at.UnixNano(), entries, false)
+	return w.publish(&position{sequence: sequence}, at.UnixNano(), entries)
 }
 
 // PublishWith is Publish with options. It returns the transaction's number.
@@ -102,7 +102,7 @@ func (w *Writer) PublishWith(ctx context.Context, o PublishOptions, entries Entr
 		at = o.Time.UnixNano()
 	}
 	p := position{sequence: o.Sequence, isNext: o.Sequence == 0, after: o.After}
-	if err := w.publish(&p, at, entries, false); err != nil {
+	if err := w.publish(&p, at, entries); err != nil {
 		return 0, err
 	}
 	if !o.Durable {
@@ -132,8 +132,8 @@ func (p *position) follow(last uint64) error {
 	return nil
 }
 
-// publish takes a time in Unix nanoseconds, 0 for the present. isSettled says that settle has passed its doubts.
-func (w *Writer) publish(p *position, at int64, entries Entries, isSettled bool) error {
+// publish takes a time in Unix nanoseconds, 0 for the present.
+func (w *Writer) publish(p *position, at int64, entries Entries) error {
 	w.mu.Lock()
 	if err := p.follow(w.sequence); err != nil {
 		w.mu.Unlock()
@@ -148,15 +148,7 @@ func (w *Writer) publish(p *position, at int64, entries Entries, isSettled bool)
 		if err := w.listForEvents(unlisted); err != nil {
 			return fmt.Errorf("countinghouse: sequence %d: %w", sequence, err)
 		}
-		return w.publish(p, at, entries, isSettled) // now each is listed or delisted
-	}
-	if doubts := w.labelling.doubts; err == nil && len(doubts) > 0 && !isSettled {
-		w.discard()
-		w.mu.Unlock()
-		if err := w.settle(doubts); err != nil {
-			return fmt.Errorf("countinghouse: sequence %d: %w", sequence, err)
-		}
-		return w.publish(p, at, entries, true)
+		return w.publish(p, at, entries) // now each is listed or delisted
 	}
 	if err == nil && sequence <= w.sequence {
 		again := w.takeRepeated()
@@ -242,6 +234,7 @@ func (w *Writer) commit(sequence uint64, at int64, marked bool) error {
 		w.unmarked = 0
 		w.lastMark = *r // once it is committed, its slot may be recycled
 	}
+	w.coverage.Alone |= w.labelling.alone
 	w.outbox.Commit()
 	return nil
 }

@@ -2,6 +2,8 @@
 //
 // A bust undoes the latest earlier standing trade of its instrument that has its id, price and quantity, and rather one
 // with the accounts that it names. A bust that fits no standing trade changes nothing.
+//
+// Two ids are the same if their numbers are, or if they have the same text and one of them has no number beside it.
 package busts
 
 // Candidate is an earlier trade with a bust's instrument, id, price and quantity. The zero value is none.

@@ -27,19 +27,21 @@ const (
 // Claim says what a label states. Its letters are part of the format.
 type Claim byte
 
-// The claims. The first two are about one text, and the others about all ids of a kind.
+// The claims. The first three are about one id, and the others about all ids of a kind.
 const (
 	HasNumber  Claim = 'n' // the first number that was given beside the text
 	HasSeveral Claim = 's' // another number was given beside it later
+	HasText    Claim = 't' // with AreSplit, the first text that was given beside the number
 	AreGiven   Claim = 'g' // some text has a number
+	AreSplit   Claim = 'p' // some text may be stored both alone and beside a number
 	AreTooMany Claim = 'm' // further texts have numbers, which the catalog lacks
 )
 
-// Label names one statement of the catalog. Text is a record.TextID, or 0 in a claim about a kind.
+// Label names one statement of the catalog. ID is a record.TextID, the number in HasText, or 0 in a claim about a kind.
 type Label struct {
 	Kind  IDKind
 	Claim Claim
-	Text  uint64
+	ID    uint64
 }
 
 // labelMark begins the value of a label. No participant's name has it.
@@ -50,7 +52,7 @@ const numberBase = 36
 
 // Key returns the account under which the label's note is found.
 func (l Label) Key() uint64 {
-	name := binary.BigEndian.AppendUint64(append(make([]byte, 0, 11), labelMark, byte(l.Kind), byte(l.Claim)), l.Text)
+	name := binary.BigEndian.AppendUint64(append(make([]byte, 0, 11), labelMark, byte(l.Kind), byte(l.Claim)), l.ID)
 	return record.TextID(string(name)) | 1<<62
 }
 

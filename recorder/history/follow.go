@@ -9,6 +9,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/record/lineage"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // ErrNoAnswer means that at least one shard did not report its last sequence numbers.
@@ -57,6 +58,23 @@ type Follower struct {
 // must be the last of a transaction, or 0.
 func (s Source) Follow(through uint64) *Follower {
 	return &Follower{source: s, through: through}
+}
+
+// Oldest returns the lowest position that can be followed, and where the earlier records are.
+func (s Source) Oldest(ctx context.Context, journal *storagepb.JournalState) (globalSeq uint64, lake string, err error) {
+	if journal.IsOpen() && journal.Start == 0 {
+		return 0, "", nil
+	}
+	ends, err := s.ReadEnds(ctx, nil)
+	for _, end := range ends {
+		if end.TrimmedGlobalSeq > globalSeq {
+			globalSeq, lake = end.TrimmedGlobalSeq, end.Where
+		}
+	}
+	if journal.IsOpen() {
+		globalSeq = min(globalSeq, journal.Start)
+	}
+	return globalSeq, lake, err
 }
 
 // FollowAfter is Follow for a caller that knows each stream's last seq as of through.

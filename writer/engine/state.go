@@ -26,6 +26,7 @@ type State struct {
 	Owners   []Owner                         // an account may have several, and the first counts
 	Terms    map[record.Symbol]catalog.Terms // of the instruments whose first listing does not say all
 	Restated uint64                          // see catalog.Restated; 0 for never
+	Coverage catalog.Coverage                // of all records; only Advance sets it
 
 	pieces catalog.Reader
 }
@@ -230,18 +231,38 @@ func (s *State) extend(r *record.Record) {
 	}
 }
 
+// cover updates Coverage with the next transaction.
+func (s *State) cover(rs []*record.Record, ids *catalog.IDReader) {
+	if last := rs[len(rs)-1]; last.IsSequenceMark() {
+		s.Coverage = catalog.CoverageOf(last)
+		return
+	}
+	ids.IDs = ids.IDs[:0]
+	if err := ids.Read(rs); err != nil { // the writer reads it again, and reports that
+		s.Coverage.IsComplete = false
+	}
+	for _, id := range ids.IDs {
+		if id.IsAlone() {
+			s.Coverage.Alone.Add(id.Kind)
+		}
+	}
+}
+
 // Advance applies the records after the mark, which must end at the durable position end. It returns the engine's number
 // of the last transaction. It calls progress for each transaction.
 func (s *State) Advance(ctx context.Context, from history.Source, end uint64, progress func()) (uint64, error) {
 	sequence := s.Mark.AccountOpened().Sequence
 	f := from.Follow(s.Mark.GlobalSeq)
 	f.Expect(s.History)
+	s.Coverage = catalog.CoverageOf(&s.Mark)
+	var ids catalog.IDReader
 	_, err := f.Read(ctx, func(t history.Transactions) error {
 		progress()
 		sequence, _ = numbered(sequence, t.Records)
 		for _, r := range t.Records {
 			s.apply(r)
 		}
+		s.cover(t.Records, &ids)
 		return nil
 	})
 	if err != nil {

@@ -100,9 +100,9 @@ func TestEitherFormOfAnIDFindsItsEvents(t *testing.T) {
 			t.Errorf("alice has %d fills of %d", got, i+1)
 		}
 	}
-	for want, req := range map[int]*feedpb.FollowRequest{4: {AccountTexts: []string{"alice"}}, 3: {Accounts: []uint64{7}}} {
-		if got := r.events(engine, req); len(got) != want {
-			t.Errorf("%v has %d trades, not %d", req, len(got), want)
+	for _, req := range []*feedpb.FollowRequest{{AccountTexts: []string{"alice"}}, {Accounts: []uint64{7}}} {
+		if got := r.events(engine, req); len(got) != 4 {
+			t.Errorf("%v has %d trades of 4", req, len(got))
 		}
 	}
 	if page := must(lookups.Trades(t.Context(), &feedpb.TradesRequest{TradeText: "t2"})); len(page.Found) != 1 || page.Omission != "" {
@@ -113,7 +113,6 @@ func TestEitherFormOfAnIDFindsItsEvents(t *testing.T) {
 	must(0, r.send(`"order": {"orderText": "plain", "side": "buy"}`, `"order": {"orderId": 5, "orderText": "o", "clientOrderId": 6, "clientOrderText": "c", "side": "buy"}`))
 	r.mustRefuse(`"cancel": {"orderText": "o"}`, "with the number 5")
 	r.mustRefuse(`"cancel": {"orderId": 5, "clientOrderText": "c"}`, "with the number 6")
-	r.mustRefuse(`"cancel": {"orderId": 9, "orderText": "plain"}`, "without a number")
 	must(0, r.send(`"cancel": {"orderText": "plain"}`, `"accountOpened": {"accountText": "bob", "participant": "desk"}`))
 	r.mustRefuse(`"deposit": {"account": 8, "accountText": "bob", "amount": "1"}`, "opened without a number")
 
@@ -124,6 +123,31 @@ func TestEitherFormOfAnIDFindsItsEvents(t *testing.T) {
 	}
 	if got := r.events(engine, &feedpb.FollowRequest{Accounts: []uint64{record.TextID("alice")}, Types: []string{"deposit"}}); len(got) != 1 {
 		t.Errorf("alice has the deposits %v", got)
+	}
+}
+
+func TestATextAloneJoinsTheNumberThatItGetsLater(t *testing.T) {
+	r := newRig(t)
+	must(0, r.send(`"accountOpened": {"account": 7, "participant": "desk"}`, `"accountOpened": {"account": 8, "participant": "other"}`,
+		`"order": {"orderText": "o", "side": "buy", "accountText": "alice"}`, `"trade": {"tradeText": "t", "takerAccountText": "alice", `+tenAtOne+`}`))
+	must(0, r.send(`"deposit": {"account": 7, "accountText": "alice", "amount": "1"}`))
+	must(0, r.send(`"cancel": {"orderId": 5, "orderText": "o"}`, `"bust": {"tradeId": 1, "tradeText": "t", `+tenAtOne+`}`))
+	desk, other := identity.Identity{Role: identity.Trader, Participant: "desk"}, identity.Identity{Role: identity.Trader, Participant: "other"}
+	for _, as := range []identity.Identity{engine, desk} {
+		got := r.events(as, &feedpb.FollowRequest{Accounts: []uint64{7}})
+		if typesOf(got) != "account_opened order trade deposit cancel bust" || got[5].Undoes != got[2].GlobalSeq {
+			t.Errorf("%s gets %v", as.Role, got)
+		}
+		lookups := feedpb.NewLookupsClient(r.dial(as))
+		if page := must(lookups.Fills(t.Context(), &feedpb.FillsRequest{Account: 7})); len(page.Found) != 1 || page.Found[0].Bust == nil || page.Omission != "" {
+			t.Errorf("%s finds the fills %v", as.Role, page)
+		}
+		if page := must(lookups.OrderEvents(t.Context(), &feedpb.OrderEventsRequest{OrderId: 5})); len(page.Found) != 2 || page.Omission != "" {
+			t.Errorf("%s finds the events %v", as.Role, page)
+		}
+	}
+	if got := r.events(other, new(feedpb.FollowRequest)); typesOf(got) != "account_opened" {
+		t.Errorf("a stranger gets %v", got)
 	}
 }
 

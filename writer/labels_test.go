@@ -1,0 +1,188 @@
+//go:build linux
+
+package writer_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	. "github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/wait"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/catalog"
+	"github.com/countinghouse/countinghouse/writer"
+)
+
+// publishAsV08 stores entries without labels.
+func publishAsV08(t *testing.T, w *Writer, entries ...Entry) {
+	t.Helper()
+	noError(t, writer.Inside(w).Publish(w.Sequence()+1, writer.Entries{Len: len(entries), Stage: func(e *writer.Encoder) error {
+		stager := writer.Stager[Decimal]{Encoder: e}
+		for i, entry := range entries {
+			switch v := entry.(type) {
+			case Trade:
+				stager.Trade((*writer.Trade[Decimal])(&v), record.TypeTradeExecuted)
+			case Bust:
+				stager.Trade((*writer.Trade[Decimal])(&v), record.TypeTradeBusted)
+			case Order:
+				stager.Order((*writer.Order[Decimal])(&v), record.TypeOrderInsert)
+			case Cancel:
+				stager.Cancel((*writer.Cancel[Decimal])(&v))
+			case Deposit:
+				stager.Transfer((*writer.Transfer[Decimal])(&v), record.AssetDeposit)
+			}
+			e.ForgetLabels()
+			if !e.EndEntry() {
+				return e.Refusal(i)
+			}
+		}
+		return nil
+	}}))
+}
+
+func reopenWithAllLabels(t *testing.T, w *Writer, o WriterOptions) *Writer {
+	t.Helper()
+	noError(t, w.Close())
+	w = openWriter(t, o)
+	wait.Limit(time.Minute).Until(t, "the writer has read the stored events", func() bool { return writer.Inside(w).Coverage().IsComplete })
+	noError(t, w.WaitDurable(t.Context()))
+	return w
+}
+
+func lookupsOf(t *testing.T, w *Writer) *Lookups {
+	l, err := OpenLookups(LookupOptions{Shards: w.Shards()})
+	noError(t, err)
+	t.Cleanup(l.Close)
+	return l
+}
+
+// answerOf returns the types that a lookup finds, or the code of its refusal.
+func answerOf(t *testing.T, ask func(context.Context, Lookup) (Page, error), q Lookup) string {
+	page, err := ask(t.Context(), q)
+	if err != nil {
+		return status.Code(err).String()
+	}
+	var types []string
+	for _, f := range page.Found {
+		if f.UndoneBy != nil {
+			f.Type = "undone"
+		}
+		types = append(types, f.Type)
+	}
+	if page.Omission != "" {
+		types = append(types, "omission")
+	}
+	return strings.Join(types, " ")
+}
+
+func typesFollowed(t *testing.T, w *Writer, o FollowOptions) string {
+	var types []string
+	for _, tx := range followed(t, w, o) {
+		for _, e := range tx.Events {
+			types = append(types, e.Type)
+		}
+	}
+	return strings.Join(types, " ")
+}
+
+func expectAnswers(t *testing.T, pairs ...string) {
+	t.Helper()
+	for i := 0; i < len(pairs); i += 2 {
+		if pairs[i] != pairs[i+1] {
+			t.Errorf("answer %d is %q, want %q", i/2, pairs[i], pairs[i+1])
+		}
+	}
+}
+
+func TestAWriterLearnsTheLabelsOfV08(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	o, one := writerOptions(t, startNode(t, t.TempDir()).MapPath), dec("1")
+	w := openWriter(t, o)
+	publishAsV08(t, w,
+		Order{Instrument: "ABC", ID: 5, IDText: "o", ClientOrderID: 6, ClientOrderText: "c", Account: 7, AccountText: "alice", Side: Buy, Price: one, Volume: 2},
+		Trade{Instrument: "ABC", ID: 1, IDText: "t", Price: one, Volume: 1, TakerSide: Buy, TakerOrderText: "o", TakerAccount: 7},
+		Bust{Instrument: "ABC", IDText: "t", Price: one, Volume: 1},
+		Trade{Instrument: "ABC", ID: 2, IDText: "u", Price: one, Volume: 1, TakerSide: Buy, TakerAccountText: "alice"},
+		Order{Instrument: "ABC", ID: 8, IDText: "p", Account: 7, Side: Buy},
+		Cancel{Instrument: "ABC", OrderText: "p"},
+		Deposit{Account: 9, Amount: one, Reference: 3, ReferenceText: "r"},
+	)
+	noError(t, w.Close()) // its last mark is one of v0.8
+	l := lookupsOf(t, w)
+	expectAnswers(t,
+		answerOf(t, l.Trades, Lookup{Text: "u"}), codes.Unavailable.String(),
+		answerOf(t, l.Fills, Lookup{Text: "alice"}), "trade omission",
+		answerOf(t, l.Fills, Lookup{ID: 7}), "undone omission",
+	)
+
+	w = reopenWithAllLabels(t, w, o)
+	const hers = "order trade bust trade order cancel"
+	expectAnswers(t,
+		answerOf(t, l.Trades, Lookup{Text: "u"}), "trade",
+		answerOf(t, l.Trades, Lookup{Text: "t"}), "bust undone",
+		answerOf(t, l.Trades, Lookup{ID: 1}), "bust undone",
+		answerOf(t, l.Trades, Lookup{Text: "absent"}), "",
+		answerOf(t, l.Fills, Lookup{Text: "alice"}), "trade undone",
+		answerOf(t, l.Fills, Lookup{ID: 7}), "trade undone",
+		answerOf(t, l.OrderEvents, Lookup{ID: 5}), "undone order",
+		answerOf(t, l.OrderEvents, Lookup{Text: "p"}), "cancel order",
+		typesFollowed(t, w, FollowOptions{Accounts: []uint64{7}}), hers,
+		typesFollowed(t, w, FollowOptions{Accounts: []uint64{TextID("alice")}}), hers,
+	)
+	for cause, entry := range map[string]Entry{
+		"number 2": Bust{Instrument: "ABC", IDText: "u", Price: one, Volume: 1},
+		"number 5": Cancel{Instrument: "ABC", OrderText: "o"},
+		"number 6": Cancel{Instrument: "ABC", OrderID: 5, ClientOrderText: "c"},
+		"number 3": Deposit{Account: 9, Amount: one, ReferenceText: "r"},
+	} {
+		wantError(t, w.Publish(2, entry), ErrInvalid, cause)
+	}
+
+	noError(t, w.Close())
+	if got := writer.Inside(openWriter(t, o)).Coverage(); !got.IsComplete || !got.Alone.Has(catalog.OrderID) {
+		t.Errorf("the next writer begins with %+v", got)
+	}
+}
+
+func TestLookupsAdmitTheLabelsOfV08BeyondTheBound(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	o := writerOptions(t, startNode(t, t.TempDir()).MapPath)
+	w := openWriter(t, o)
+	var many []Entry
+	for id := range uint64(5000) {
+		many = append(many, Order{Instrument: "ABC", ID: 1 + id, IDText: fmt.Sprint("o-", 1+id), Account: 7, Side: Buy})
+	}
+	publishAsV08(t, w, append(many, Cancel{Instrument: "ABC", OrderText: "o-5000"})...)
+	w = reopenWithAllLabels(t, w, o)
+	l := lookupsOf(t, w)
+	expectAnswers(t,
+		answerOf(t, l.OrderEvents, Lookup{Text: "o-1"}), "order",
+		answerOf(t, l.OrderEvents, Lookup{Text: "o-4999"}), codes.FailedPrecondition.String(),
+		answerOf(t, l.OrderEvents, Lookup{Text: "o-5000"}), "cancel omission",
+		answerOf(t, l.OrderEvents, Lookup{ID: 5000}), "order omission",
+		typesFollowed(t, w, FollowOptions{Accounts: []uint64{7}, Types: []string{"cancel"}}), "cancel",
+	)
+}
+
+// No mark follows the text alone, as after a crash.
+func TestTheNextWriterKnowsThatATextCameAlone(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	o, one := writerOptions(t, startNode(t, t.TempDir()).MapPath), dec("1")
+	w := openWriter(t, o)
+	noError(t, w.Publish(1, Trade{Instrument: "ABC", ID: 1, Price: one, Volume: 1, TakerAccountText: "alice"}))
+	writer.Inside(w).Halt()
+	noError(t, w.Close())
+	w = openWriter(t, o)
+	noError(t, w.Publish(2, Deposit{Account: 7, AccountText: "alice", Amount: one}))
+	expectAnswers(t, typesFollowed(t, w, FollowOptions{Accounts: []uint64{7}}), "trade deposit")
+}
