@@ -38,7 +38,18 @@ type census struct {
 // examined is how far the census has come in a column.
 type examined struct {
 	through uint64 // a global sequence number
-	rows    int64
+	rows    rowCounts
+}
+
+// rowCounts counts the files that may have a hash apart. So the few of an engine with small numbers are read, however old they are.
+type rowCounts struct{ small, large int64 }
+
+// of returns the count for a file with a highest id.
+func (n *rowCounts) of(high int64) *int64 {
+	if high < hashesFrom {
+		return &n.small
+	}
+	return &n.large
 }
 
 // takeCensus adds the forms of the ids in the lake to the facts of a new cut.
@@ -77,6 +88,7 @@ func (k *idFacts) presume(unread columnSet) {
 	for kind := range idKinds {
 		if (unread & k.named).someOf(kind) && !k.forms[kind].has(asText|asBoth) {
 			k.forms[kind] |= asText | asBoth
+			k.isPresumed[kind] = true
 		}
 	}
 }
@@ -109,7 +121,7 @@ func (c *cut) examine(ctx context.Context, column idColumn, done *examined) (for
 	}
 	err = cmp.Or(err, choice.damage)
 	if err == nil {
-		*done = examined{through: c.complete, rows: done.rows + choice.plainRows}
+		*done = examined{through: c.complete, rows: rowCounts{done.rows.small + choice.plainRows.small, done.rows.large + choice.plainRows.large}}
 	}
 	return forms | choice.forms, err
 }
@@ -121,7 +133,7 @@ type censusChoice struct {
 	done   examined
 
 	paths                  map[string]bool // of the chosen files, and of their manifests
-	plainRows, tellingRows int64
+	plainRows, tellingRows rowCounts
 	forms                  idForms // that the bounds alone have shown
 	damage                 error   // of a file that was left out
 }
@@ -173,12 +185,12 @@ func (s *censusChoice) counterFor(f *warehouse.File) *int64 {
 		return nil
 	}
 	isTelling := low > 0 && (low < hashesFrom || f.HasNulls(text))
-	mayDiffer := s.done.rows < censusRows || low <= 0
-	switch {
-	case isTelling && s.tellingRows < censusRows:
-		return &s.tellingRows
-	case mayDiffer && s.plainRows < censusRows:
-		return &s.plainRows
+	mayDiffer := *s.done.rows.of(high) < censusRows || low <= 0
+	switch telling, plain := s.tellingRows.of(high), s.plainRows.of(high); {
+	case isTelling && *telling < censusRows:
+		return telling
+	case mayDiffer && *plain < censusRows:
+		return plain
 	}
 	return nil
 }
@@ -203,8 +215,12 @@ func (c *cut) formsIn(ctx context.Context, column idColumn, wanted warehouse.Wan
 	case !column.showsNumbers():
 		isEvent = textColumn(column.name) + " IS NOT NULL"
 	}
-	query := fmt.Sprintf(`SELECT DISTINCT CAST(CASE WHEN %[1]s IS NULL THEN %[2]d WHEN (%[3]s) = %[4]s(%[1]s) THEN %[5]d ELSE %[6]d END AS UTINYINT) FROM (%[7]s) WHERE %[8]s <> 0 AND %[9]s`,
-		textColumn(column.name), asNumber, number, column.kind().numberFunction(), asText, asBoth, a.rows(column.table, wanted), column.name, isEvent)
+	text, alone := textColumn(column.name), fmt.Sprint(asText)
+	if column.kind() == tradeID {
+		alone = fmt.Sprintf("if(%s = %s, %d, %d)", text, quote(zeroText), asZero, asText)
+	}
+	query := fmt.Sprintf(`SELECT DISTINCT CAST(CASE WHEN %[1]s IS NULL THEN %[2]d WHEN (%[3]s) = %[4]s(%[1]s) THEN %[5]s ELSE %[6]d END AS UTINYINT) FROM (%[7]s) WHERE %[8]s <> 0 AND %[9]s`,
+		text, asNumber, number, column.kind().numberFunction(), alone, asBoth, a.rows(column.table, wanted), column.name, isEvent)
 	err = a.eachRow(query, func(v []Vector, row int) { forms |= At[idForms](&v[0], row) })
 	return forms, err
 }

@@ -255,7 +255,7 @@ func (k comparisonCheck) id(c comparison) error {
 	case isName && isQuoted && hasLabels:
 		return refuse("the engine gives "+c.column+" as both a number and a text, and then the number is the id",
 			fmt.Sprintf("Compare it with the number. To find that, select %s where %s has the text.", c.column, textColumn(c.column)))
-	case text == "0" && !isText && !c.isNegated:
+	case text == zeroText && !k.shownForms(kind).has(asText|asZero) && !c.isNegated:
 		return refuse("no "+c.column+" is 0: one that was left out is null", "Write "+c.column+" IS NULL.")
 	case isText && c.value[0].Is(kind.numberFunction()):
 		return refuse(c.column+" has the text that was sent", "Compare it with the text itself, without "+kind.numberFunction()+".")

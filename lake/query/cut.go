@@ -54,7 +54,7 @@ type cut struct {
 	facts    *facts
 	lots     *lots
 	ids      idShape
-	busted   *busted
+	memos    *memos
 	days     settledDays
 	form     string // equal in cuts whose views have the same columns and types
 	script   script
@@ -148,7 +148,7 @@ func (cl *cluster) take(ctx context.Context) (*cut, error) {
 		return nil, fmt.Errorf("read the lake %s: %w", cl.Lake.Root(), err)
 	}
 	next.settleForm(now)
-	next.inheritBusted(now)
+	next.inheritMemos(now)
 	cl.mu.Lock()
 	defer cl.mu.Unlock()
 	for _, f := range next.live {

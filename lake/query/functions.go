@@ -37,6 +37,7 @@ func (e *Engine) defineFunctions() error {
 		{"internal_stated", []*Type{textType, textType, textType}, textType, e.statedTerms},
 		{"internal_pair_lot", []*Type{textType, textType}, priceType(tables.PriceDecimals), e.pairLots},
 		{prune.BustOf, []*Type{bigintType, textType}, bigintType, e.bustsOf},
+		{linkFunction, []*Type{bigintType, bigintType, textType, textType, bigintType, textType}, bigintType, e.linkedNumbers},
 		{"internal_undoes", []*Type{bigintType, textType}, &Type{ID: bindings.TypeBoolean}, e.undoAny},
 		{"internal_unpacked", []*Type{textType, textType}, &Type{ID: bindings.TypeBlob}, unpacked},
 		{"internal_lent", []*Type{textType, textType}, textType, e.callLent},

@@ -60,7 +60,11 @@ const (
 	asNumber idForms = 1 << iota
 	asText
 	asBoth // then the number is the id, and the text its label
+	asZero // a trade's id, which then counts as a number; see zeroText
 )
+
+// zeroText is how an import keeps the id 0, because the number 0 stands for none.
+const zeroText = "0"
 
 func (f idForms) has(some idForms) bool { return f&some != 0 }
 
@@ -111,7 +115,8 @@ func (s *columnSet) add(column int)     { *s |= 1 << column }
 
 // idFacts is what is known of a history's ids. Learning a fact twice changes nothing.
 type idFacts struct {
-	forms [idKinds]idForms
+	forms      [idKinds]idForms
+	isPresumed [idKinds]bool // see presume
 	// In these columns, some row has an id, has a text, may have no id, and may have no text.
 	used, named, lacksID, lacksText columnSet
 
@@ -171,6 +176,8 @@ func (k *idFacts) addID(column int, number uint64, text string) {
 			k.forms[kind] |= asNumber
 		}
 		return
+	case kind == tradeID && text == zeroText && number == kind.numberOf(text):
+		k.forms[kind] |= asZero
 	case number == kind.numberOf(text):
 		k.forms[kind] |= asText
 	default:
@@ -239,6 +246,7 @@ func (s columnSet) hasTable(t *tables.Table) bool {
 // idShape is the part of a shape that says how ids are shown.
 type idShape struct {
 	forms              [idKinds]idForms
+	isLinked           [idKinds]bool // see links.go
 	lacksID, lacksText columnSet
 	// LongClients means that our exchange has recorded the text of a client's id apart.
 	LongClients bool
@@ -255,8 +263,11 @@ func (c *cut) idShape() idShape {
 		case c.facts.foreign && k.forms[kind].has(asText|asBoth):
 			s.forms[kind] = k.forms[kind]
 		case k.used.someOf(kind):
-			s.forms[kind] = asNumber
+			s.forms[kind] = asNumber | k.forms[kind]&asZero
 		}
+	}
+	for _, kind := range linkedKinds {
+		s.isLinked[kind] = s.forms[kind].has(asText) && s.forms[kind].has(asBoth) && !k.isPresumed[kind]
 	}
 	if !c.facts.foreign && k.hasEncodedClients {
 		s.forms[clientID], s.LongClients = asText, k.hasLongClients
@@ -276,6 +287,8 @@ func (s idShape) Value(table, column string) string {
 		number = "nullif(" + column + ", 0)"
 	}
 	switch forms := s.forms[kind]; {
+	case !forms.has(asText) && forms.has(asZero):
+		return fmt.Sprintf("if(%s = %d, 0, %s)", column, kind.numberOf(zeroText), number)
 	case !forms.has(asText):
 		return number
 	case forms.has(asBoth):

@@ -121,7 +121,7 @@ var mention = regexp.MustCompile(`(temp\.main\.|TEMP VIEW )\w+|\w+\(`)
 
 // compile returns the script of a shape, in which all names begin with a prefix.
 func (s shape) compile(prefix string) script {
-	views, _ := definitions(s.render(viewScript))
+	views, _ := definitions(s.linked(s.render(viewScript)))
 	statements := slices.Concat(views, s.render(notesScript), strings.Split(numericMacros, ";\n"))
 	isOurs := map[string]bool{keyMacro: true, shownMacro: true}
 	for _, t := range tables.All {

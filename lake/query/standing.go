@@ -12,7 +12,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync/atomic"
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
 
@@ -24,11 +23,10 @@ import (
 // undoing has the global_seq of a trade, and that of a bust which undoes it.
 type undoing struct{ trade, bust int64 }
 
-// undoings has the trades of all busts up to a global sequence number. It does not change.
+// undoings has the trades of some busts.
 type undoings struct {
-	through uint64
-	sorted  []undoing // by trade; none has two
-	busts   []int64   // of those, in ascending order
+	sorted []undoing // by trade; none has two
+	busts  []int64   // of those, in ascending order
 }
 
 // find returns the index of a trade's undoing, or else of a later trade's. Rows mostly come in order, so it first tries
@@ -48,23 +46,6 @@ func (u *undoings) find(trade int64, previous int) int {
 func (u *undoings) has(trade int64) bool {
 	i := u.find(trade, 0)
 	return i < len(u.sorted) && u.sorted[i].trade == trade
-}
-
-// busted is what has been found of the busts of one history. Its cuts share it.
-type busted struct {
-	searching chan struct{} // holds a token while a statement extends found
-	found     atomic.Pointer[undoings]
-}
-
-// inheritBusted sets c.busted. before is the cluster's previous cut, or nil.
-func (c *cut) inheritBusted(before *cut) {
-	isSameHistory := before != nil && before.history == c.history && before.lakeID == c.lakeID
-	if isSameHistory && before.through <= c.through {
-		c.busted = before.busted
-		return
-	}
-	c.busted = &busted{searching: make(chan struct{}, 1)}
-	c.busted.found.Store(new(undoings))
 }
 
 // bustsOf is the SQL function (global_seq of a trade, key of a window). It returns the global_seq of the trade's bust, or 0.
@@ -123,33 +104,22 @@ func (e *Engine) anyBusted(key string) func(first, last int64) bool {
 
 // undoings returns the trades of all busts of the cut, and perhaps of later ones.
 func (c *cut) undoings(ctx context.Context) (*undoings, error) {
-	b, needed := c.busted, min(c.facts.lastBust, c.through)
-	if known := b.found.Load(); known.through >= needed {
-		return known, nil
-	}
-	select {
-	case b.searching <- struct{}{}:
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	}
-	defer func() { <-b.searching }()
-	known := b.found.Load()
-	if known.through >= needed {
-		return known, nil
-	}
+	return c.memos.busts.reach(ctx, min(c.facts.lastBust, c.through), c.extendUndoings)
+}
+
+func (c *cut) extendUndoings(ctx context.Context, known *finding[undoings]) (*finding[undoings], error) {
 	more, err := c.findBusted(ctx, known)
 	if err != nil {
 		return nil, err
 	}
-	all := &undoings{through: c.through, sorted: slices.Concat(known.sorted, more)}
+	all := undoings{sorted: slices.Concat(known.value.sorted, more)}
 	slices.SortFunc(all.sorted, func(a, b undoing) int { return cmp.Or(cmp.Compare(a.trade, b.trade), cmp.Compare(a.bust, b.bust)) })
 	all.sorted = slices.CompactFunc(all.sorted, func(a, b undoing) bool { return a.trade == b.trade })
 	for _, u := range all.sorted {
 		all.busts = append(all.busts, u.bust)
 	}
 	slices.Sort(all.busts)
-	b.found.Store(all)
-	return all, nil
+	return &finding[undoings]{c.through, all}, nil
 }
 
 // A bust mostly follows its trade soon. So the search begins with firstFiles files before each bust. It takes filesGrowth
@@ -162,7 +132,7 @@ const (
 )
 
 // findBusted returns the trades of the busts that are not known yet.
-func (c *cut) findBusted(ctx context.Context, known *undoings) ([]undoing, error) {
+func (c *cut) findBusted(ctx context.Context, known *finding[undoings]) ([]undoing, error) {
 	if c.facts.asSent && c.lots.err != nil { // see isSameSize
 		return nil, unreadableLots(c.lots.err)
 	}
@@ -174,31 +144,66 @@ func (c *cut) findBusted(ctx context.Context, known *undoings) ([]undoing, error
 		return nil, err
 	}
 	defer a.disconnect()
-	rows := fmt.Sprintf("(FROM (%s) WHERE global_seq > %d)", a.rows(tables.Busts, between(known.through+1, c.complete)), known.through)
-	search := bustSearch{taken: firstFiles, open: make(map[int64]int64), known: known, isUndone: make(map[int64]bool)}
-	err = a.eachRow("SELECT global_seq, trade_id, maker_order_id FROM "+rows, func(v []Vector, row int) {
-		bust, id := At[int64](&v[0], row), At[int64](&v[1], row)
-		if id == 0 {
-			search.found = append(search.found, undoing{trade: At[int64](&v[2], row), bust: bust})
-		} else {
-			search.open[bust] = id
-		}
-	})
+	search := bustSearch{after: known.through, taken: firstFiles, open: make(map[int64]int64), known: &known.value, isUndone: make(map[int64]bool)}
+	err = search.readBusts(a)
 	if err == nil {
 		err = c.of.noteDamage(search.findBeginnings(ctx, c.lake[tables.Trades].Manifests))
 	}
 	for ; err == nil && len(search.open) > 0; search.taken *= filesGrowth {
-		query := fmt.Sprintf(`SELECT b.global_seq, t.global_seq, b.maker_account IN (0, t.maker_account) AND b.taker_account IN (0, t.taker_account)
-			FROM (%s) t JOIN %s b ON t.instrument = b.instrument AND t.trade_id = b.trade_id AND b.trade_id <> 0 AND t.global_seq < b.global_seq
-			WHERE t.price = b.price AND %s`, a.rows(tables.Trades, search.needed()), rows, a.isSameSize())
 		candidates := make(map[int64][]busts.Candidate)
-		err = a.eachRow(query, func(v []Vector, row int) {
+		err = a.eachRow(search.candidates(a), func(v []Vector, row int) {
 			bust := At[int64](&v[0], row)
 			candidates[bust] = append(candidates[bust], busts.Candidate{GlobalSeq: At[uint64](&v[1], row), HasAccounts: At[bool](&v[2], row)})
 		})
 		search.settle(candidates)
 	}
 	return search.found, err
+}
+
+// rows returns the busts that are not known yet, for FROM.
+func (s *bustSearch) rows(a *aside) string {
+	return fmt.Sprintf("(FROM (%s) WHERE global_seq > %d)", a.rows(tables.Busts, between(s.after+1, a.reading.cut.complete)), s.after)
+}
+
+// readBusts opens the busts that have an id. It leaves the aside with texts only if a bust may fit by its text.
+func (s *bustSearch) readBusts(a *aside) error {
+	forms, otherForm := a.reading.cut.ids.forms[tradeID], "0"
+	if forms.has(asText | asBoth) {
+		a.reading.underived = false
+		otherForm = fmt.Sprintf("CASE trade_id = text_id(trade_text) WHEN true THEN %d WHEN false THEN %d ELSE 0 END", asBoth, asText)
+	}
+	query := fmt.Sprintf("SELECT global_seq, trade_id, maker_order_id, CAST(%s AS UTINYINT) FROM %s", otherForm, s.rows(a))
+	err := a.eachRow(query, func(v []Vector, row int) {
+		bust, id := At[int64](&v[0], row), At[int64](&v[1], row)
+		if id == 0 {
+			s.found = append(s.found, undoing{trade: At[int64](&v[2], row), bust: bust})
+		} else {
+			s.open[bust] = id
+		}
+		s.byText = s.byText || forms.has(At[idForms](&v[3], row))
+	})
+	a.reading.underived = !s.byText
+	if s.byText {
+		for bust := range s.open {
+			s.open[bust] = anyID
+		}
+	}
+	return err
+}
+
+// candidates returns the query for the trades that each bust may mean.
+func (s *bustSearch) candidates(a *aside) string {
+	tradeRows, bustRows := a.rows(tables.Trades, s.needed()), s.rows(a)
+	having := func(sameID string) string {
+		return fmt.Sprintf(`SELECT b.global_seq, t.global_seq, b.maker_account IN (0, t.maker_account) AND b.taker_account IN (0, t.taker_account)
+			FROM (%s) t JOIN %s b ON t.instrument = b.instrument AND %s AND b.trade_id <> 0 AND t.global_seq < b.global_seq
+			WHERE t.price = b.price AND %s`, tradeRows, bustRows, sameID, a.isSameSize())
+	}
+	query := having("t.trade_id = b.trade_id")
+	if s.byText {
+		query += " UNION ALL " + having("t.trade_text = b.trade_text AND t.trade_id <> b.trade_id AND text_id(b.trade_text) IN (t.trade_id, b.trade_id)")
+	}
+	return query
 }
 
 // settle closes the busts whose trade is certain. A bust waits for the earlier ones with its id, which may take its trade.
@@ -236,8 +241,14 @@ func (a *aside) isSameSize() string {
 	return quantity("t") + " = " + quantity("b")
 }
 
+// anyID stands for the trade id of a bust whose trade may have another number.
+const anyID = 0
+
 // bustSearch chooses the files in which the trades of some busts are sought.
 type bustSearch struct {
+	after  uint64 // the busts have higher global sequence numbers
+	byText bool   // one of them may fit a trade that has its id in the other form
+
 	beginnings []uint64        // of the files of trades, in ascending order
 	taken      int             // how many files before each bust are read
 	open       map[int64]int64 // by global_seq, the trade ids of the busts whose trades are not known yet
@@ -290,7 +301,9 @@ func (s *bustSearch) needed() warehouse.Wanted {
 			if now.from(bust) > f.Last {
 				break
 			}
-			if id := now.open[bust]; !known || low <= id && id <= high {
+			id := now.open[bust]
+			isWithin := low <= id && id <= high
+			if isWithin || !known || id == anyID {
 				return true
 			}
 		}
