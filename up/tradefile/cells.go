@@ -134,9 +134,21 @@ func (r *reader) isNoID(text string) bool {
 	case "", "-", "-1", `\N`, "null", "NULL", "None", "nan", "NaN", "NA", "N/A", "n/a", "#N/A":
 		return true
 	case "0", "0.0":
-		return !r.Has(buyerIsMaker) // Binance counts from 0
+		return !r.countsFromZero
 	}
 	return false
+}
+
+// countFromZero reports whether the id 0 is a trade's own. Binance begins with it. Others write it in each row that lacks an id.
+func (c *columns) countFromZero() bool {
+	if c.at[buyerIsMaker] >= 0 {
+		return true
+	}
+	counts := make(map[string]int)
+	for _, text := range c.texts(c.at[id]) {
+		counts[strings.TrimSuffix(text, ".0")]++
+	}
+	return 0 < counts["0"] && counts["0"] <= counts["1"]
 }
 
 func (r *reader) id() string {

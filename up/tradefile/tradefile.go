@@ -95,6 +95,7 @@ type reader struct {
 	questions []error // see ask
 	rounded   int64
 
+	countsFromZero      bool
 	isExamined          bool
 	rivals              []rival
 	notTrades, ownFills []telltale
@@ -144,6 +145,7 @@ func (r *reader) begin(head *table.Head) error {
 		return fmt.Errorf("the column %.40q is a float32, which rounds Unix times to two minutes: save the times as a timestamp or an int64", c.names[c.at[moment]])
 	}
 	c.describe(&r.found)
+	r.countsFromZero = c.countFromZero()
 	head.Select(Roles(), c.at, r.Mark)
 	return r.examine()
 }

@@ -45,6 +45,20 @@ func TestThePublicDumps(t *testing.T) {
 	}
 }
 
+func TestAZeroIsAnIDIfTheFileCountsFromIt(t *testing.T) {
+	for ids, want := range map[[2]string]string{{"0", "1"}: "0 1", {"1.0", "0.0"}: "1 0", {"0", "0"}: " ", {"0", "7"}: " 7"} {
+		var got []string
+		file := fmt.Sprintf("time,id,price,quantity\n2025-01-02T10:00:00Z,%s,1,2\n2025-01-02T10:00:01Z,%s,1,3\n", ids[0], ids[1])
+		_, err := Read("ABC.csv", strings.NewReader(file), Options{}, func(_ string, trade Trade, _ int) error {
+			got = append(got, trade.ID)
+			return nil
+		})
+		if err != nil || strings.Join(got, " ") != want {
+			t.Errorf("%v: %q, %v; want %q", ids, got, err, want)
+		}
+	}
+}
+
 func berlin(t *testing.T) *time.Location {
 	zone, err := time.LoadLocation("Europe/Berlin")
 	if err != nil {
