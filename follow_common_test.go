@@ -37,7 +37,7 @@ func listOf(t *testing.T, entries ...entry) string {
 }
 
 func serveCommon(t *testing.T, file string) (grpcAt, httpAt string) {
-	common, err := feed.OpenCommon(clusters.List{Path: file}, inquiry.Dial, quiet)
+	common, err := feed.OpenCommon(clusters.List{Path: file}, inquiry.Dial, nil, quiet)
 	succeed(t, err)
 	t.Cleanup(common.Close)
 	var on [2]net.Listener

@@ -2,8 +2,11 @@ package countinghouse
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
+	"math"
+	"time"
 
 	"github.com/countinghouse/countinghouse/feed"
 	"github.com/countinghouse/countinghouse/feedpb"
@@ -17,10 +20,14 @@ type LookupOptions struct {
 	TLSDir   string
 	Log      *slog.Logger
 	Key      string
+	// LakeServer is the host:port of the exporter or SQL server that finds what only the lake has. Servers know their own, and
+	// so does a file of "countinghouse up".
+	LakeServer string
 }
 
-// Lookups finds events by an id, the newest first. An answer has all that was durable when the call began. If a part of the
-// records cannot be searched for some seconds, the call fails, and may be made again. Any goroutine may use it.
+// Lookups serves a venue's own pages. An answer has all that was durable when the call began, wherever the records lie. If a part
+// of them cannot be searched for some seconds, the call fails, and may be made again. Any goroutine may use it, and concurrent
+// calls share round trips.
 type Lookups struct {
 	client *feed.Client
 	stop   context.CancelFunc
@@ -31,10 +38,11 @@ type Lookup struct {
 	ID   uint64 // of an account, a trade or an order
 	Text string
 
-	Instrument   string   // empty for all
-	Limit        int      // up to 1,000; 0 for 50
-	Before       string   // Page.Next of the previous page; empty for the first
-	OnlyClusters []string // of the common feed; empty for all
+	Instrument   string    // empty for all
+	Since, Until time.Time // only events from Since on, and before Until; zero for no bound
+	Limit        int       // up to 1,000; 0 for 50
+	Before       string    // Page.Next of the previous page; empty for the first
+	OnlyClusters []string  // of the common feed; empty for all
 }
 
 // Page is a part of a lookup's answer. Nothing was found only if all fields are empty.
@@ -42,7 +50,7 @@ type Page struct {
 	Found []Found
 	// Next is set if older events may follow. Pass it as Lookup.Before.
 	Next string `json:",omitempty"`
-	// Trimmed is set if the page may lack events that only the lake has. It says from when on the answer is whole.
+	// Trimmed is set only by a server of v0.8, whose page may lack events that only the lake has.
 	Trimmed []*feedpb.Trimmed `json:",omitempty"`
 	// Omission, if it is set, tells a person what else the page may lack, and how to get that.
 	Omission string `json:",omitempty"`
@@ -57,7 +65,7 @@ type Found struct {
 	Side    Side
 	// UndoneBy is the bust of a trade, or nil if the trade stands.
 	UndoneBy *Event `json:",omitempty"`
-	// BustIsDoubtful says that UndoneBy may mean a trimmed trade with the same id instead. Only SQL can tell.
+	// BustIsDoubtful is set only by a server of v0.8: UndoneBy may mean a trimmed trade with the same id instead.
 	BustIsDoubtful bool `json:",omitempty"`
 	// Cluster is set in the common feed.
 	Cluster string `json:",omitempty"`
@@ -65,11 +73,14 @@ type Found struct {
 
 // OpenLookups connects when it is first used. Keep the result for all calls, and close it at the end.
 func OpenLookups(o LookupOptions) (*Lookups, error) {
+	if o.LakeServer != "" && len(o.Servers) > 0 {
+		return nil, errors.New("countinghouse: lookups: LakeServer is for Shards or Clusters: give the Servers their --lake-server")
+	}
 	source, err := certificate(o.TLSDir)
 	if err != nil {
 		return nil, err
 	}
-	client, err := FollowOptions{Shards: o.Shards, Clusters: o.Clusters, Servers: o.Servers, TLSDir: o.TLSDir, Log: o.Log, Key: o.Key}.open(source)
+	client, err := FollowOptions{Shards: o.Shards, Clusters: o.Clusters, Servers: o.Servers, TLSDir: o.TLSDir, Log: o.Log, Key: o.Key}.open(source, o.LakeServer)
 	if err != nil {
 		return nil, fmt.Errorf("countinghouse: lookups: %w", err)
 	}
@@ -92,6 +103,7 @@ func (l *Lookups) Fills(ctx context.Context, account Lookup) (Page, error) {
 }
 
 // Trades finds the trades with an id, and their busts. An id may repeat, so there can be several.
+// With only an Instrument, it finds the trades of that market.
 func (l *Lookups) Trades(ctx context.Context, trade Lookup) (Page, error) {
 	return l.ask(ctx, feed.Trades, trade)
 }
@@ -101,13 +113,43 @@ func (l *Lookups) OrderEvents(ctx context.Context, order Lookup) (Page, error) {
 	return l.ask(ctx, feed.OrderEvents, order)
 }
 
-func (l *Lookups) ask(ctx context.Context, lookup feed.Lookup, q Lookup) (Page, error) {
+// Transfers finds the deposits, withdrawals and adjustments of an account. It takes no Instrument.
+func (l *Lookups) Transfers(ctx context.Context, account Lookup) (Page, error) {
+	return l.ask(ctx, feed.Transfers, account)
+}
+
+// lookUp completes a question with the fields of a Lookup.
+func (l *Lookups) lookUp(ctx context.Context, question feed.Question, q Lookup) (*feedpb.Page, error) {
 	if int(uint32(q.Limit)) != q.Limit {
-		return Page{}, fmt.Errorf("countinghouse: lookup: Limit %d: use 0 to 1,000", q.Limit)
+		return nil, fmt.Errorf("countinghouse: lookup: Limit %d: use 0 to 1,000", q.Limit)
 	}
-	in, err := l.client.LookUp(ctx, feed.Question{Lookup: lookup, ID: q.ID, Text: q.Text, Instrument: q.Instrument, Limit: uint32(q.Limit), Before: q.Before, Clusters: q.OnlyClusters})
+	question.ID, question.Text, question.Instrument = q.ID, q.Text, q.Instrument
+	question.Since, question.Until = bound(q.Since), bound(q.Until)
+	question.Limit, question.Before, question.Clusters = uint32(q.Limit), q.Before, q.OnlyClusters
+	page, err := l.client.LookUp(ctx, question)
 	if err != nil {
-		return Page{}, fmt.Errorf("countinghouse: lookup: %w", err)
+		return nil, fmt.Errorf("countinghouse: lookup: %w", err)
+	}
+	return page, nil
+}
+
+// bound returns the nearest Unix nanoseconds that an event can have, or 0 for the zero time.
+func bound(t time.Time) int64 {
+	switch {
+	case t.IsZero():
+		return 0
+	case t.After(time.Unix(0, math.MaxInt64)):
+		return math.MaxInt64
+	case t.Before(time.Unix(0, 1)):
+		return 1
+	}
+	return t.UnixNano()
+}
+
+func (l *Lookups) ask(ctx context.Context, lookup feed.Lookup, q Lookup) (Page, error) {
+	in, err := l.lookUp(ctx, feed.Question{Lookup: lookup}, q)
+	if err != nil {
+		return Page{}, err
 	}
 	d := new(decimalReader)
 	page := Page{Found: make([]Found, len(in.Found)), Next: in.Next, Trimmed: in.Trimmed, Omission: in.Omission}

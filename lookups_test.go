@@ -81,7 +81,13 @@ func TestLookupsFindTheExchangesEvents(t *testing.T) {
 		"fills?account=1&limit=1": `^200 .*"price":"2600.0".*"role":"ROLE_TAKER".*"next":"\d+"`, "fills?account_text=nobody": `^200 .*"found":\[\],"next":"","trimmed":\[\]`,
 		fmt.Sprint("trades?tradeId=", trade.ID): `^200 .*"bust":`, fmt.Sprint("order-events?orderId=", trade.MakerOrderID): `^200 .*"order":`,
 		"fills": "^400 ", "fills?account=1&accountText=1": "^400 ", "fills?account=1&account=2": "^400 ", "fills?acount=1": "^400 ", "fills?account=1&limit=1001": "^400 ",
-		"fills?account=1&before=x": "^400 ", "fills?account=1&instrument=": "^400 ", "fills?account=1&clusters=a": "^400 ", "fills?account=1&instrument=IF2510": "^404 ",
+		"fills?account=nobody": `^200 .*"found":\[\]`, "fills?account=0": "^400 ", "fills?account=1&since=1700000000": "^400 ", "fills?account=1&since=2026-01-02&until=2026-01-01": "^400 ",
+		"fills?account=1&until=2001-01-01": `^200 .*"found":\[\]`, "fills?account=1&since=2001-01-01T00:00:00+08:00": `^200 .*"price":"2600.0"`,
+		"trades": "^400 ", "trades?instrument=IH2501": `^200 .*"price":"2600.0"`, "transfers?account=1": `^200 .*"deposit":`, "transfers?account=1&instrument=IF2501": "^400 ",
+		"order-states": "^400 ", "order-states?orderId=1&open=true": "^400 ", "order-states?orderId=1&account=1": "^400 ", "order-states?clientOrderId=1": "^400 ",
+		"order-states?account=3&client_order_id=a+rather+long+name": `^200 .*"instrument":"IC2501".*"status":"cancelled"`,
+		fmt.Sprint("order-states?orderId=", trade.MakerOrderID):     `^200 .*"averagePrice":"3921.4","status":"filled"`,
+		"fills?account=1&before=x":                                  "^400 ", "fills?account=1&instrument=": "^400 ", "fills?account=1&clusters=a": "^400 ", "fills?account=1&instrument=IF2510": "^404 ",
 	} {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+gateway+"/v1/"+path, nil)
 		succeed(t, err)
@@ -95,16 +101,13 @@ func TestLookupsFindTheExchangesEvents(t *testing.T) {
 	}
 
 	v.Drain(t)
-	through := v.trim()
+	v.trim()
 	v.trade("IF2501", 1, 2, "3922")
 	v.trade("IF2501", 1, 2, "3923")
 	for _, l := range both {
-		if page := expectFound(t, l.Fills, lookup{ID: 1, Limit: 1}, "price=3923.0"); page.Trimmed != nil {
-			t.Errorf("a whole page says %v", page.Trimmed)
-		}
-		page := expectFound(t, l.Fills, lookup{ID: 1}, "price=3923.0", "price=3922.0")
-		if len(page.Trimmed) != 1 || page.Trimmed[0].GlobalSeq > through || page.Trimmed[0].Time == 0 || page.Trimmed[0].Lake != "s3://lake" {
-			t.Errorf("trimmed through %d: %v", through, page.Trimmed)
+		page := expectFound(t, l.Fills, lookup{ID: 1, Limit: 2}, "price=3923.0", "price=3922.0")
+		if rest, err := l.Fills(t.Context(), lookup{ID: 1, Before: page.Next}); status.Code(err) != codes.FailedPrecondition || !strings.Contains(err.Error(), "--lake-server") {
+			t.Errorf("trimmed fills without a server of the lake: %+v, %v", rest, err)
 		}
 	}
 }
@@ -137,6 +140,10 @@ func TestLookupsShowTradersOnlyTheirOwn(t *testing.T) {
 	expectFound(t, alice.OrderEvents, lookup{ID: trade.MakerOrderID}, own, "^order .* account=7 ")
 	expectFound(t, alice.OrderEvents, lookup{ID: trade.MakerOrderID + 1}) // it has taken her order
 	refuses(alice, 8)
+	expectFound(t, alice.Trades, lookup{Instrument: "IF2501"}, own)
+	if _, err := alice.Transfers(t.Context(), lookup{ID: 8}); status.Code(err) != codes.PermissionDenied {
+		t.Errorf("the transfers of another participant: %v", err)
+	}
 	refuses(as(identity.Identity{Cluster: "test", Role: identity.Node, Shard: "s1"}), 7)
 }
 

@@ -57,15 +57,19 @@ func overtake(t *testing.T, m *client.Map) *overtaken {
 	return o
 }
 
-// page asks a server that knows nothing yet.
+// page asks a server that knows nothing yet, and has no lake. It returns nil if that refuses for want of one.
 func (o *overtaken) page(path string) *feedpb.Page {
 	o.t.Helper()
 	routes, answer, page := http.NewServeMux(), httptest.NewRecorder(), new(feedpb.Page)
 	server := feed.NewServer(feed.Source{Storage: o.storage}, func(context.Context) (feed.Viewer, error) { return feed.Viewer{All: true}, nil })
+	defer server.Stop()
 	for pattern, handler := range server.LookupRoutes() {
 		routes.Handle(pattern, handler)
 	}
 	routes.ServeHTTP(answer, httptest.NewRequestWithContext(o.t.Context(), http.MethodGet, "/v1/"+path, nil))
+	if strings.Contains(answer.Body.String(), "--lake-server") {
+		return nil
+	}
 	if answer.Code != http.StatusOK {
 		o.t.Fatalf("%s: %d %s", path, answer.Code, answer.Body)
 	}
@@ -74,13 +78,16 @@ func (o *overtaken) page(path string) *feedpb.Page {
 }
 
 // atEachCall lets a trim overtake a lookup at its first call, then at its second, and so on. Each round gets new events from
-// prepare. The page must have each event as it was before the trim, or else say that it is trimmed.
+// prepare. The page must have the events as they were before the trim, or else the lookup must turn to the lake.
 func (o *overtaken) atEachCall(prepare func() (path string, trim func())) {
 	o.t.Helper()
 	for call := int64(1); ; call++ {
 		path, trim := prepare()
 		o.callsLeft.Store(0)
 		whole := o.page(path)
+		if len(whole.GetFound()) == 0 {
+			o.t.Fatalf("%s: %v", path, whole)
+		}
 		o.trim = trim
 		o.callsLeft.Store(call)
 		got := o.page(path)
@@ -91,15 +98,8 @@ func (o *overtaken) atEachCall(prepare func() (path string, trim func())) {
 			trim()
 			return
 		}
-		for _, want := range whole.Found {
-			at := slices.IndexFunc(got.Found, func(f *feedpb.Found) bool { return f.Event.GlobalSeq == want.Event.GlobalSeq })
-			isAdmitted := len(got.Trimmed) > 0 && got.Trimmed[0].GlobalSeq >= want.Event.GlobalSeq
-			switch {
-			case at < 0 && !isAdmitted:
-				o.t.Fatalf("%s, trimmed before call %d, silently lacks %v", path, call, want)
-			case at >= 0 && !proto.Equal(got.Found[at], want):
-				o.t.Fatalf("%s, trimmed before call %d:\n got %v\nwant %v", path, call, got.Found[at], want)
-			}
+		if got != nil && !proto.Equal(got, whole) {
+			o.t.Fatalf("%s, trimmed before call %d:\n got %v\nwant %v", path, call, got, whole)
 		}
 	}
 }
@@ -126,7 +126,7 @@ func TestALookupDuringATrimShowsNoBustedTradeAsStanding(t *testing.T) {
 	v := venueOf(t, gatewaytest.Start(t, 1))
 	o := overtake(t, v.Cluster.Map())
 	for _, pathOf := range []func(*feedpb.Trade) string{
-		func(*feedpb.Trade) string { return "fills?account=1" },
+		func(*feedpb.Trade) string { return "fills?account=1&limit=1" },
 		func(trade *feedpb.Trade) string { return fmt.Sprint("trades?tradeId=", trade.TradeId) },
 		func(trade *feedpb.Trade) string { return fmt.Sprint("order-events?orderId=", trade.MakerOrderId) },
 	} {
@@ -134,7 +134,7 @@ func TestALookupDuringATrimShowsNoBustedTradeAsStanding(t *testing.T) {
 			o.atEachCall(func() (string, func()) {
 				v.trade("IF2501", 1, 2, "3900")
 				v.Drain(t)
-				trade := o.page("fills?account=1").Found[0].Event.GetTrade()
+				trade := o.page("fills?account=1&limit=1").Found[0].Event.GetTrade()
 				trim := trimToHere(t, v.Storage, "IF2501")
 				_, err := pb.NewOperationsClient(v.Exchange).Bust(t.Context(), &pb.BustRequest{Instrument: "IF2501", TradeId: trade.TradeId, Reason: "a typing error"})
 				succeed(t, err)

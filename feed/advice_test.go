@@ -15,7 +15,7 @@ func TestARefusedPositionGetsAdviceThatFitsItsCause(t *testing.T) {
 	ended := clusters.Cluster{Name: "spot", Lake: "s3://lake/spot", End: clusters.End{GlobalSeq: 9}}
 	hidden := clusters.Cluster{Name: "fut", Shards: "fut", SQLOnly: true}
 	spot := newFakeCluster(ended)
-	spot.state.Store(&clusterState{life: spot.life, origin: endedCluster{ended}})
+	spot.state.Store(&clusterState{life: spot.life, origin: endedCluster{Cluster: ended}})
 	common := newFakeCommon()
 	common.list.(*fakeList).Store(&[]clusters.Listed[*cluster]{{Cluster: ended, Member: spot}, {Cluster: hidden, Member: newFakeCluster(hidden)}})
 	follow := func(after string) error {

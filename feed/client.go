@@ -43,33 +43,41 @@ type Client struct {
 	StuckMax time.Duration
 
 	read   func(context.Context, *feedpb.FollowRequest, Yield) error
-	lookUp func(context.Context, *Question) (*feedpb.Page, error)
+	invoke invoker
 	close  func()
 	log    *slog.Logger
 }
 
 // OfShards returns a client that reads the shards of a map, and follows changes of that file. source may be nil.
-func OfShards(path string, source *identity.Source, log *slog.Logger) (*Client, error) {
+// Only lookups need lakeServer; see DialLake.
+func OfShards(path, lakeServer string, source *identity.Source, log *slog.Logger) (*Client, error) {
 	file := &mapfile.File{Path: path, Log: log}
 	m, err := file.Read()
 	if err != nil {
 		return nil, err
 	}
+	lake, err := DialLake(lakeServer, path, source)
+	if err != nil {
+		return nil, err
+	}
 	storage, err := client.New(m, client.Options{TLS: source})
 	if err != nil {
+		lake.Close()
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	go file.Follow(ctx, storage)
-	shards := Source{Storage: storage, known: new(knowledge)}
-	lookUp := func(ctx context.Context, q *Question) (*feedpb.Page, error) {
-		return shards.lookUp(ctx, Viewer{All: true}, q)
-	}
-	return &Client{read: shards.Read, lookUp: lookUp, log: log, close: func() {
+	shards := Source{Storage: storage, Lake: lake, known: new(knowledge)}
+	server := NewServer(shards, seesAll)
+	return &Client{read: shards.Read, invoke: server.invoke, log: log, close: func() {
+		server.Stop()
 		cancel()
+		lake.Close()
 		_ = storage.Close() // it has only read
 	}}, nil
 }
+
+func seesAll(context.Context) (Viewer, error) { return Viewer{All: true}, nil }
 
 // OfServers returns a client that asks gateways or sidecars, the next one after each failure. source may be nil.
 func OfServers(addresses []string, source *identity.Source, log *slog.Logger) (*Client, error) {
@@ -92,7 +100,7 @@ func ofServers(addresses []string, transport grpc.DialOption, log *slog.Logger) 
 	if err != nil {
 		return nil, err
 	}
-	return &Client{log: log, close: a.close, read: s.read, lookUp: a.lookUp}, nil
+	return &Client{log: log, close: a.close, read: s.read, invoke: a.invoke}, nil
 }
 
 // transportOf accepts the identities that gateways and sidecars have, except those of other traders.
@@ -163,11 +171,19 @@ type decoding struct{ encoding.CodecV2 }
 func (decoding) Unmarshal(data mem.BufferSlice, to any) error {
 	whole := data.MaterializeToBuffer(mem.DefaultBufferPool())
 	defer whole.Free()
+	return decode(whole.ReadOnlyData(), to.(proto.Message))
+}
+
+// decode keeps nothing of data.
+func decode(data []byte, to proto.Message) error {
 	var d feedwire.Decoder
-	if page, is := to.(*feedpb.Page); is {
-		return d.Page(wire.Read(whole.ReadOnlyData()), page)
+	switch to := to.(type) {
+	case *feedpb.Page:
+		return d.Page(wire.Read(data), to)
+	case *feedpb.Transaction:
+		return d.Transaction(wire.Read(data), to)
 	}
-	return d.Transaction(wire.Read(whole.ReadOnlyData()), to.(*feedpb.Transaction))
+	return proto.Unmarshal(data, to)
 }
 
 // Close ends the client's connections.

@@ -17,13 +17,24 @@ import (
 )
 
 // OfClusters returns a client of the common feed that reads the shards of the clusters in a file.
-func OfClusters(path string, dial catalog.DialExchange, log *slog.Logger) (*Client, error) {
-	common, err := OpenCommon(clusters.List{Path: path}, dial, log)
+// Only lookups need lakeServer; see DialLake.
+func OfClusters(path, lakeServer string, dial catalog.DialExchange, log *slog.Logger) (*Client, error) {
+	lake, err := DialLake(lakeServer, path, nil)
 	if err != nil {
 		return nil, err
 	}
-	lookUp := func(ctx context.Context, q *Question) (*feedpb.Page, error) { return common.lookUp(ctx, Everybody, q) }
-	return &Client{log: log, close: common.Close, lookUp: lookUp, read: func(ctx context.Context, req *feedpb.FollowRequest, yield Yield) error {
+	common, err := OpenCommon(clusters.List{Path: path}, dial, lake, log)
+	if err != nil {
+		lake.Close()
+		return nil, err
+	}
+	server := NewCommonServer(common, seesAll, Everybody)
+	end := func() {
+		server.Stop()
+		common.Close()
+		lake.Close()
+	}
+	return &Client{log: log, close: end, invoke: server.invoke, read: func(ctx context.Context, req *feedpb.FollowRequest, yield Yield) error {
 		return common.read(ctx, Everybody, req, yield)
 	}}, nil
 }

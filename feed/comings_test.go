@@ -137,7 +137,7 @@ func (v *comings) publish() {
 		state := &clusterState{life: s.listed.life, origin: s}
 		switch old := s.listed.state.Load(); {
 		case s.entry.HasEnded():
-			state.origin = endedCluster{s.entry}
+			state.origin = endedCluster{Cluster: s.entry}
 		case s.isSilent.Load():
 			state.fault = errSilent
 		case old != nil, v.IntN(2) == 0: // otherwise it must be asked

@@ -45,11 +45,13 @@ type Common struct {
 	lookups lookupCounts
 
 	dialExchange catalog.DialExchange
+	lake         *LakeServer
 }
 
 // OpenCommon fails only if the file is wrong. A cluster whose shard map or certificate is missing is absent until they come.
-func OpenCommon(list clusters.List, dial catalog.DialExchange, log *slog.Logger) (*Common, error) {
-	c := &Common{log: log, implied: list.Implied, dialExchange: dial}
+// lake may be nil.
+func OpenCommon(list clusters.List, dial catalog.DialExchange, lake *LakeServer, log *slog.Logger) (*Common, error) {
+	c := &Common{log: log, implied: list.Implied, dialExchange: dial, lake: lake}
 	follower, err := clusters.Follow(list, clusters.Members[*cluster]{Open: c.open, Close: func(cl *cluster) { cl.retire() }}, log)
 	if err != nil {
 		return nil, err
@@ -132,7 +134,7 @@ type clusterState struct {
 func (c *Common) open(entry clusters.Cluster) *cluster {
 	cl := &cluster{Cluster: entry, asked: make(chan struct{})}
 	cl.life, cl.retire = context.WithCancel(context.Background())
-	if entry.SQLOnly {
+	if entry.SQLOnly && !entry.IsForImports() {
 		return cl
 	}
 	log := c.log.With("cluster", entry.Name)
@@ -195,7 +197,7 @@ func (c *Common) connect(cl *cluster, log *slog.Logger) (state clusterState) {
 		state.tls, state.fault = identity.Open(cl.TLSDir, identity.Options{Logger: log})
 	}
 	if cl.HasEnded() { // its certificate may have expired
-		state.origin, state.fault = endedCluster{cl.Cluster}, nil
+		state.origin, state.fault = endedCluster{cl.Cluster, c.sourceOf(cl, nil)}, nil
 	} else if state.fault == nil {
 		state.origin, state.fault = c.dial(state.life, cl, state.tls, log)
 	}
@@ -220,7 +222,7 @@ func (c *Common) dial(ctx context.Context, cl *cluster, certificates *identity.S
 	if certificates != nil {
 		c.running.Go(func() { certificates.Run(ctx) })
 	}
-	source := Source{Storage: storage, isOneOfMany: true, known: new(knowledge)}
+	source := c.sourceOf(cl, storage)
 	if len(cl.Exchanges()) == 0 {
 		return source, nil
 	}
@@ -228,6 +230,11 @@ func (c *Common) dial(ctx context.Context, cl *cluster, certificates *identity.S
 		return nil, err
 	}
 	return source, nil
+}
+
+// sourceOf takes nil for a cluster that has ended.
+func (c *Common) sourceOf(cl *cluster, storage *client.Client) Source {
+	return Source{Storage: storage, Lake: c.lake, cluster: cl.Name, isOneOfMany: true, known: new(knowledge)}
 }
 
 func (s *clusterState) ask() {

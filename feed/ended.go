@@ -17,7 +17,10 @@ import (
 
 // endedCluster is a cluster of which only the lake is left. It has no transactions to give, so it takes only a consumer
 // that has them all.
-type endedCluster struct{ clusters.Cluster }
+type endedCluster struct {
+	clusters.Cluster
+	records Source // for lookups; it has no Storage
+}
 
 // head reports where the cluster ends. For a bucket, and for a directory on another machine, only the entry can tell.
 func (e endedCluster) head() (head lakehead.Head, isKnown bool) {

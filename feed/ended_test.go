@@ -46,7 +46,7 @@ func TestAnEndedClusterTakesOnlyAPositionAtItsEnd(t *testing.T) {
 		{bucket, pastEnd, nil, ""},
 	} {
 		resume := ""
-		err := endedCluster{c.entry}.read(t.Context(), Viewer{}, &feedpb.FollowRequest{After: c.after, UntilNow: true}, Yield(func(tx *feedpb.Transaction) error {
+		err := endedCluster{Cluster: c.entry}.read(t.Context(), Viewer{}, &feedpb.FollowRequest{After: c.after, UntilNow: true}, Yield(func(tx *feedpb.Transaction) error {
 			if tx.Position != c.after {
 				resume = tx.Position
 			}

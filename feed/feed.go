@@ -4,7 +4,7 @@
 // Each consumer has its own streams.Follower and its own caches. So a slow one delays nobody else, and nothing that it
 // knows outlives a rewritten history.
 //
-// A lookup finds the same events by an id, through the shards' index. The lookups in a cluster share one memory.
+// A lookup finds the same events by an id, through the shards' index, and in the lake for what the shards lack. The lookups in a cluster share one memory.
 //
 // The common feed joins the feeds of several clusters. A consumer has a lane for each, and a merge that takes their turns.
 // Each part of its position belongs to the history that it names, whatever the list calls that cluster.
@@ -44,7 +44,11 @@ type Source struct {
 	// Exchange may be nil. It supplies what trimming has taken from the shards: the owners of accounts and the assets of
 	// pairs. It also supplies ticks while an instrument's shard is down.
 	Exchange catalog.Exchange
+	// Lake finds for lookups what the shards no longer have. Without it, a lookup that needs the lake fails.
+	Lake *LakeServer
 
+	cluster     string     // its name in a list, or ""
+	sparesLake  bool       // a search leaves out what is trimmed, and says so. The feed must go on while the lake's server is down
 	isOneOfMany bool       // it is a cluster of the common feed
 	known       *knowledge // for lookups
 }
@@ -62,6 +66,7 @@ func (s Source) read(ctx context.Context, v Viewer, req *feedpb.FollowRequest, t
 	if len(req.Clusters) > 0 && !s.isOneOfMany {
 		return errOneCluster
 	}
+	s.sparesLake = true
 	sel, err := s.selection(ctx, v, req)
 	if err != nil {
 		return asStatus(ctx, err)

@@ -42,6 +42,10 @@ func newForeign(s Source, began uint64) *foreign {
 
 // isForeign reports whether another engine than the exchange has written the records.
 func (s Source) isForeign(ctx context.Context) (bool, error) {
+	if s.hasEnded() {
+		first, _, err := s.accountsInLake(ctx)
+		return len(first) > 0 && first[0].IsSequenceMark(), err
+	}
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
 	var first record.Record
@@ -149,7 +153,7 @@ func (f *foreign) termsOf(ctx context.Context, instrument record.Symbol) (t cata
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
 	err = f.search(ctx, func() (_ bool, err error) {
-		t, err = catalog.Find(ctx, f.Storage, instrument, f.began)
+		t, err = catalog.Find(ctx, f.shelf(), instrument, f.began)
 		return t != catalog.Terms{}, err
 	})
 	if err == nil {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/internal/calls/wire"
-	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/recorder/catalog"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -26,71 +25,6 @@ const (
 	// searchesMax bounds the searches for one page. More are needed only if events are hidden, or if a shard ends one early.
 	searchesMax = 3
 )
-
-// Lookup names one of the three lookups.
-type Lookup uint8
-
-// The lookups.
-const (
-	Fills Lookup = iota
-	Trades
-	OrderEvents
-)
-
-// lookups describes each Lookup.
-var lookups = [...]struct {
-	name, method, pattern string
-	id, text              string // the names of its parameters
-	kind                  catalog.IDKind
-	sought                storagepb.Sought
-}{
-	Fills:       {"fills", feedpb.Lookups_Fills_FullMethodName, "GET /v1/fills", "account", "accountText", catalog.AccountID, storagepb.Sought_SOUGHT_FILLS},
-	Trades:      {"trades", feedpb.Lookups_Trades_FullMethodName, "GET /v1/trades", "tradeId", "tradeText", catalog.TradeID, storagepb.Sought_SOUGHT_TRADES},
-	OrderEvents: {"order_events", feedpb.Lookups_OrderEvents_FullMethodName, "GET /v1/order-events", "orderId", "orderText", catalog.OrderID, storagepb.Sought_SOUGHT_ORDER},
-}
-
-// Question is the request of any lookup; see feedpb.FillsRequest.
-type Question struct {
-	Lookup     Lookup
-	ID         uint64
-	Text       string
-	Instrument string
-	Limit      uint32
-	Before     string
-	Clusters   []string
-}
-
-func (q *Question) check() error {
-	l := &lookups[q.Lookup]
-	switch {
-	case (q.ID == 0) == (q.Text == ""):
-		return status.Errorf(codes.InvalidArgument, "give either %s, above 0, or %s", l.id, l.text)
-	case q.Limit > pageEventsMax:
-		return status.Errorf(codes.InvalidArgument, "limit: %d is too many: ask for at most %d, and then for the next page", q.Limit, pageEventsMax)
-	}
-	return nil
-}
-
-func (q *Question) limit() int { return int(cmp.Or(q.Limit, pageEventsUsual)) }
-
-// number returns the id under which the records have what is asked for.
-func (q *Question) number() uint64 {
-	if q.Text != "" {
-		return record.TextID(q.Text)
-	}
-	return q.ID
-}
-
-// names reports whether an id of an event is the one that is asked for. The number of a text is only its hash.
-func (q *Question) names(number uint64, text string) bool {
-	switch {
-	case q.Text == "":
-		return number == q.ID
-	case text == "":
-		return number != 0 && strconv.FormatUint(number, 10) == q.Text
-	}
-	return text == q.Text
-}
 
 // rank orders what a lookup finds in one cluster. It is twice an event's global sequence number, and one more for the taker's side.
 type rank uint64
@@ -107,6 +41,22 @@ func rankOf(f *feedpb.Found) rank {
 
 // rankAfter returns the lowest rank of the events after a global sequence number.
 func rankAfter(globalSeq uint64) rank { return rank(2 * (globalSeq + 1)) }
+
+// rankOver returns the next of a sheet whose search has ended at a floor.
+func rankOver(floor uint64) rank {
+	if floor == 0 {
+		return 0
+	}
+	return rankAfter(floor)
+}
+
+// before returns the global sequence number that all events of a lower rank precede, or 0 for newest.
+func (r rank) before() uint64 {
+	if r == newest {
+		return 0
+	}
+	return uint64(r+1) / 2
+}
 
 func (r rank) String() string { return strconv.FormatUint(uint64(r), 10) }
 
@@ -125,50 +75,50 @@ func errBefore(text string) error {
 	return status.Errorf(codes.InvalidArgument, "before: %.40q is not from this feed: pass the field next of the previous page", text)
 }
 
+// entry is one item of a page: an event that was found, or the state of an order.
+type entry struct {
+	found   *feedpb.Found
+	order   *feedpb.OrderState
+	rank    rank
+	time    int64
+	records int // about as many as it was made from
+}
+
 // sheet is a page of one cluster. It has all ranks from next on, up to the one that was asked for.
 type sheet struct {
-	found   []*feedpb.Found
-	sizes   []int // the records of each
-	next    rank  // 0 if nothing is older
-	trimmed *feedpb.Trimmed
-
+	entries  []entry
+	next     rank   // 0 if nothing is older
 	omission string // see feedpb.Page
 }
 
-// cut leaves the first n events.
+// cut leaves the first n entries.
 func (s *sheet) cut(n int) {
-	if n < len(s.found) {
-		s.next, s.found = rankOf(s.found[n-1]), s.found[:n]
+	if n < len(s.entries) {
+		s.next, s.entries = s.entries[n-1].rank, s.entries[:n]
 	}
 }
 
-// drop removes the events from an index on whose global sequence numbers are in a set.
-func (s *sheet) drop(first int, globalSeqs map[uint64]bool) {
-	kept := first
-	for i := first; i < len(s.found); i++ {
-		if !globalSeqs[s.found[i].Event.GlobalSeq] {
-			s.found[kept], s.sizes[kept] = s.found[i], s.sizes[i]
-			kept++
-		}
-	}
-	s.found, s.sizes = s.found[:kept], s.sizes[:kept]
-}
-
-// fitting returns how many events fit into a page.
+// fitting returns how many entries fit into a page.
 func (s *sheet) fitting(limit int) int {
 	records := 0
-	for i, size := range s.sizes {
-		records += size
+	for i := range s.entries {
+		records += s.entries[i].records
 		if i == limit || records > pageRecordsMax {
 			return i
 		}
 	}
-	return len(s.sizes)
+	return len(s.entries)
 }
 
-// lacksTrimmed reports whether trimmed events may belong on the sheet.
-func (s *sheet) lacksTrimmed() bool {
-	return s.trimmed != nil && rankAfter(s.trimmed.GlobalSeq) > s.next
+// addTo appends an entry to a page.
+func (e *entry) addTo(page *feedpb.Page, cluster string) {
+	if e.order != nil {
+		e.order.Cluster = cluster
+		page.Orders = append(page.Orders, e.order)
+		return
+	}
+	e.found.Cluster = cluster
+	page.Found = append(page.Found, e.found)
 }
 
 // lookUp needs a Source with knowledge. Errors have a gRPC status.
@@ -184,12 +134,15 @@ func (s Source) lookUp(ctx context.Context, v Viewer, q *Question) (*feedpb.Page
 	if err != nil {
 		return nil, err
 	}
-	page := &feedpb.Page{Found: one.found, Omission: one.omission}
+	page := &feedpb.Page{Omission: one.omission}
+	if q.Lookup != OrderStates {
+		page.Found = make([]*feedpb.Found, 0, len(one.entries))
+	}
+	for i := range one.entries {
+		one.entries[i].addTo(page, "")
+	}
 	if one.next != 0 {
 		page.Next = one.next.String()
-	}
-	if one.lacksTrimmed() {
-		page.Trimmed = []*feedpb.Trimmed{one.trimmed}
 	}
 	return page, nil
 }
@@ -206,19 +159,31 @@ func (s Source) sheet(ctx context.Context, v Viewer, q *Question, before rank) (
 		}
 		l.stream = sym.String()
 	}
-	for range searchesMax {
-		if err := l.searchOn(ctx); err != nil {
-			return nil, lookupStatus(err)
-		}
-		if l.next == 0 || l.fitting(q.limit()) < len(l.found) {
-			break
-		}
-	}
-	if err := l.explainDoubt(before); err != nil {
+	if err := l.fill(ctx); err != nil {
 		return nil, lookupStatus(err)
 	}
 	l.cut(l.fitting(q.limit()))
 	return &l.sheet, nil
+}
+
+// fill searches until the sheet is full, or has taken its share of work.
+func (l *looking) fill(ctx context.Context) error {
+	before, searchOn := l.next, l.addEvents
+	switch {
+	case l.q.subject() == openOrders:
+		return l.addOpenOrders(ctx)
+	case l.q.Lookup == OrderStates:
+		searchOn = l.addOrders
+	}
+	for range searchesMax {
+		if err := searchOn(ctx); err != nil {
+			return err
+		}
+		if l.next == 0 || len(l.entries) >= l.q.limit() || l.fitting(l.q.limit()) < len(l.entries) {
+			break
+		}
+	}
+	return l.explainDoubt(before)
 }
 
 // lookupStatus gives an error the status that tells a caller whether to call again.
@@ -244,26 +209,33 @@ type looking struct {
 	memory *memory
 }
 
-// hits is the merged answer of a search; see storagepb.Findings. Each event's own record comes first.
-type hits struct {
-	events, busts [][]record.Record
-	floor         uint64
+// query returns the search for the events below next. One event more shows whether a page is the last.
+func (l *looking) query() *storagepb.FindQuery {
+	q := l.q
+	return &storagepb.FindQuery{
+		Sought: q.subject().sought, Id: q.number(), Instrument: l.stream, Before: l.next.before(), Since: q.Since, Until: q.Until, Limit: uint32(q.limit() + 1),
+	}
 }
 
-// searchOn adds events below next, and lowers that.
-func (l *looking) searchOn(ctx context.Context) error {
-	// One event more shows whether a page is the last.
-	query := &storagepb.FindQuery{Sought: lookups[l.q.Lookup].sought, Id: l.q.number(), Instrument: l.stream, Limit: uint32(l.q.limit() + 1)}
-	if l.next != newest {
-		query.Before = uint64(l.next+1) / 2
-	}
+// seek makes the search of the question, under both forms of its id. It refuses a trader another participant's account.
+func (l *looking) seek(ctx context.Context, query *storagepb.FindQuery) (*hits, error) {
 	h, err := l.find(ctx, query)
 	if err == nil {
 		err = l.addTwin(ctx, h, query)
 	}
-	if err == nil && l.q.Lookup == Fills {
+	if err == nil && l.q.subject().kind == catalog.AccountID {
 		err = l.checkOwner(ctx, query.Id, l.twin.number)
 	}
+	return h, err
+}
+
+// addEvents adds events below next, and lowers that.
+func (l *looking) addEvents(ctx context.Context) error {
+	query := l.query()
+	if l.q.Lookup == OrderEvents { // its other events lead to its rejections, whatever their times
+		query.Since, query.Until = 0, 0
+	}
+	h, err := l.seek(ctx, query)
 	if err == nil && l.q.Lookup == OrderEvents {
 		err = l.addRejections(ctx, h, query)
 	}
@@ -274,74 +246,16 @@ func (l *looking) searchOn(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	first := len(l.found)
-	l.found, l.sizes = slices.Grow(l.found, len(events)), slices.Grow(l.sizes, len(events))
+	first := len(l.entries)
+	l.entries = slices.Grow(l.entries, len(events))
 	l.slab.Expect(len(events))
 	for i, e := range events {
-		if e != nil {
+		if e != nil && l.q.covers(e.Time) {
 			l.add(e, len(h.events[i]))
 		}
 	}
-	l.next = 0
-	if h.floor != 0 {
-		l.next = rankAfter(h.floor)
-	}
+	l.next = rankOver(h.floor)
 	return l.addBusts(ctx, h, first)
-}
-
-// find makes one search.
-func (l *looking) find(ctx context.Context, query *storagepb.FindQuery) (_ *hits, err error) {
-	query.IsExchange = l.known.isExchange()
-	if l.answer, err = l.Storage.Find(ctx, query); err != nil {
-		return nil, err
-	}
-	l.memory = l.known.of(l.Storage.History(), l.answer.Origin)
-	if query.IsExchange && !l.known.isExchange() { // the history has changed
-		return l.find(ctx, query)
-	}
-	h := new(hits)
-	for _, part := range l.answer.Parts {
-		events, err := part.Events.Split()
-		busts, failed := part.Busts.Split()
-		if err = cmp.Or(err, failed); err != nil {
-			return nil, err
-		}
-		h.merge(&hits{events, busts, part.Floor})
-		if query.Sought == lookups[l.q.Lookup].sought || query.Sought == storagepb.Sought_SOUGHT_REJECTIONS {
-			l.noteTrim(part)
-		}
-	}
-	return h, nil
-}
-
-// merge adds the hits of another part. Of an event in both it keeps its own copy.
-func (h *hits) merge(other *hits) {
-	h.floor = max(h.floor, other.floor)
-	h.events = slices.DeleteFunc(union(h.events, other.events), func(rs []record.Record) bool { return rs[0].GlobalSeq <= h.floor })
-	h.busts = union(h.busts, other.busts)
-}
-
-// union merges two lists of events, the newest first.
-func union(a, b [][]record.Record) [][]record.Record {
-	if len(a) == 0 {
-		return b
-	}
-	all := append(a, b...)
-	slices.SortStableFunc(all, func(x, y []record.Record) int { return cmp.Compare(y[0].GlobalSeq, x[0].GlobalSeq) })
-	return slices.CompactFunc(all, func(x, y []record.Record) bool { return x[0].GlobalSeq == y[0].GlobalSeq })
-}
-
-func (l *looking) noteTrim(part *storagepb.Findings) {
-	if part.TrimmedGlobalSeq == 0 {
-		return
-	}
-	if l.trimmed == nil {
-		l.trimmed = new(feedpb.Trimmed)
-	}
-	l.trimmed.Time = max(l.trimmed.Time, part.TrimmedTime)
-	if part.TrimmedGlobalSeq > l.trimmed.GlobalSeq {
-		l.trimmed.GlobalSeq, l.trimmed.Lake = part.TrimmedGlobalSeq, part.TrimmedWhere
-	}
 }
 
 // add puts an event on the sheet, once for each side that has the id. It compares what the viewer sees.
@@ -354,8 +268,12 @@ func (l *looking) add(e *feedpb.Event, records int) {
 		f := l.slab.New()
 		f.Event, f.Role, f.Side = e, role, side
 		if rankOf(f) < l.next {
-			l.found, l.sizes = append(l.found, f), append(l.sizes, records)
+			l.entries = append(l.entries, entry{found: f, rank: rankOf(f), time: e.Time, records: records})
 		}
+	}
+	if needsNoID := l.q.subject() == marketTrades || l.q.Lookup == Transfers; needsNoID {
+		put(0, 0)
+		return
 	}
 	t := cmp.Or(e.GetTrade(), e.GetBust())
 	if t == nil || l.q.Lookup == Trades {

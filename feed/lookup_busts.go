@@ -6,7 +6,6 @@ package feed
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math/big"
 	"slices"
 	"strconv"
@@ -26,19 +25,15 @@ const namesakesMax = 16 * pageEventsMax
 
 func isBust(r *record.Record) bool { return likeExchange(r.Type) == record.TypeTradeBusted }
 
-// undoing is the bust of a trade.
-type undoing struct {
-	bust       []record.Record
-	isDoubtful bool // see feedpb.Found
-}
-
 // pairing says which busts undo which trades.
 type pairing struct {
-	undone    map[uint64]undoing  // by the trade's global sequence number
-	referents map[uint64]referent // by the bust's
+	undone    map[uint64][]record.Record // by the trade's global sequence number
+	referents map[uint64]referent        // by the bust's
 }
 
-func newPairing() pairing { return pairing{make(map[uint64]undoing), make(map[uint64]referent)} }
+func newPairing() pairing {
+	return pairing{make(map[uint64][]record.Record), make(map[uint64]referent)}
+}
 
 // addBusts completes the trades and busts on the sheet from an index on.
 func (l *looking) addBusts(ctx context.Context, h *hits, first int) error {
@@ -47,17 +42,13 @@ func (l *looking) addBusts(ctx context.Context, h *hits, first int) error {
 		return err
 	}
 	p, settled := newPairing(), map[tradeKey]bool{}
-	trimmed := map[uint64]bool{} // the trades that have left the shards since the first search
 	for _, rs := range suspects {
 		b := rs[0].TradeExecuted()
 		key := keyOf(&rs[0])
 		if b.TradeID == 0 {
-			p.undone[b.MakerOrderID], p.referents[b.GlobalSeq] = undoing{bust: rs}, referent{undoes: b.MakerOrderID}
+			p.undone[b.MakerOrderID], p.referents[b.GlobalSeq] = rs, referent{undoes: b.MakerOrderID}
 		} else if !settled[key] {
 			n, err := l.findNamesakes(ctx, key, 0)
-			if err == nil {
-				err = l.noteLost(n, h, trimmed)
-			}
 			if err == nil {
 				err = l.pairNamesakes(ctx, n, p)
 			}
@@ -69,11 +60,10 @@ func (l *looking) addBusts(ctx context.Context, h *hits, first int) error {
 			}
 		}
 	}
-	l.drop(first, trimmed)
-	for i := first; i < len(l.found); i++ {
-		f := l.found[i]
+	for i := first; i < len(l.entries); i++ {
+		f := l.entries[i].found
 		l.describe(f.Event, p)
-		bust := p.undone[f.Event.GlobalSeq].bust
+		bust := p.undone[f.Event.GlobalSeq]
 		if bust == nil || f.Event.GetTrade() == nil {
 			continue
 		}
@@ -81,15 +71,20 @@ func (l *looking) addBusts(ctx context.Context, h *hits, first int) error {
 		if err != nil {
 			return err
 		}
-		f.Bust, f.BustIsDoubtful, l.sizes[i] = events[0], p.undone[f.Event.GlobalSeq].isDoubtful, l.sizes[i]+len(bust)
+		f.Bust = events[0]
+		l.entries[i].records += len(bust)
 		l.describe(f.Bust, p)
 	}
 	return nil
 }
 
-// suspects returns the busts among some hits, and the trades whose busts may lie under a twin.
+// suspects returns the busts among some hits, and the trades whose busts the search may have missed.
 func (l *looking) suspects(ctx context.Context, h *hits) ([][]record.Record, error) {
-	all := slices.Clone(h.busts)
+	all, err := l.laterBusts(ctx, h.fromLake)
+	if err != nil {
+		return nil, err
+	}
+	all = append(all, h.busts...)
 	mayBeSplit, err := l.mayBeSplit(ctx, catalog.TradeID)
 	if err != nil {
 		return nil, err
@@ -135,12 +130,12 @@ type tradeKey struct {
 
 func keyOf(r *record.Record) tradeKey { return tradeKey{r.Instrument, r.TradeExecuted().TradeID} }
 
-// namesakes are the trades and busts with one id that the shards have.
+// namesakes are the trades and busts with one id.
 type namesakes struct {
-	keys      []tradeKey          // the id's, and those of its twins
-	events    [][]record.Record   // the newest first
-	trim      *storagepb.Findings // the part whose trimmed records may have a key and go furthest, or nil
-	lacksTwin bool
+	keys         []tradeKey        // the id's, and those of its twins
+	events       [][]record.Record // the newest first
+	lacksTrimmed bool
+	lacksTwin    bool
 }
 
 // tooManyNamesakes is an error with a gRPC status.
@@ -150,7 +145,7 @@ func (key tooManyNamesakes) Error() string { return key.GRPCStatus().Err().Error
 
 // GRPCStatus serves package status.
 func (key tooManyNamesakes) GRPCStatus() *status.Status {
-	return status.Newf(codes.FailedPrecondition, "over %d trades and busts of %s have the id %d: ask SQL which of them stand", namesakesMax, key.instrument, key.id)
+	return status.Newf(codes.FailedPrecondition, "over %d trades and busts of %s have the id %d, which is too many to match them", namesakesMax, key.instrument, key.id)
 }
 
 // findNamesakes searches below a global sequence number, or everywhere if that is 0.
@@ -177,11 +172,7 @@ func (l *looking) addNamesakes(ctx context.Context, n *namesakes, key tradeKey, 
 			return nil, err
 		}
 		found, query.Before = append(found, h.events...), h.floor+1
-		for _, part := range l.answer.Parts {
-			if part.TrimmedGlobalSeq > n.trim.GetTrimmedGlobalSeq() {
-				n.trim = part
-			}
-		}
+		n.lacksTrimmed = n.lacksTrimmed || h.trimmed != 0
 		if len(n.events)+len(found) > namesakesMax {
 			return nil, tooManyNamesakes(key)
 		}
@@ -218,27 +209,9 @@ func (n *namesakes) index(globalSeq uint64) int {
 	return i
 }
 
-// noteLost adds to a set the trades that an earlier search has found, and that are not among their namesakes any more.
-// Nobody can tell now whether they stand, so the page counts them as trimmed.
-func (l *looking) noteLost(n *namesakes, earlier *hits, trimmed map[uint64]bool) error {
-	for _, rs := range earlier.events {
-		r := &rs[0]
-		isTrade := likeExchange(r.Type) == record.TypeTradeExecuted
-		if !isTrade || !slices.Contains(n.keys, keyOf(r)) || n.index(r.GlobalSeq) >= 0 {
-			continue
-		}
-		if r.GlobalSeq > n.trim.GetTrimmedGlobalSeq() {
-			return fmt.Errorf("record %d has left the history during the search", r.GlobalSeq)
-		}
-		trimmed[r.GlobalSeq] = true
-		l.noteTrim(n.trim)
-	}
-	return nil
-}
-
 // pairNamesakes notes the trade of each bust.
 func (l *looking) pairNamesakes(ctx context.Context, n *namesakes, p pairing) error {
-	all, mayLackTrades := n.events, n.trim != nil || n.lacksTwin
+	all, mayLackTrades := n.events, n.lacksTrimmed || n.lacksTwin
 	events, err := l.convert(ctx, all, Viewer{All: true})
 	if err != nil {
 		return err
@@ -269,7 +242,7 @@ func (l *looking) pairNamesakes(ctx context.Context, n *namesakes, p pairing) er
 			f.undoes = best.GlobalSeq
 		}
 		isUndone[best.GlobalSeq] = true
-		p.undone[best.GlobalSeq], p.referents[e.GlobalSeq] = undoing{all[i], isDoubtful}, f
+		p.undone[best.GlobalSeq], p.referents[e.GlobalSeq] = all[i], f
 	}
 	return nil
 }

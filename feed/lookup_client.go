@@ -2,6 +2,8 @@ package feed
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"sync/atomic"
 
 	"google.golang.org/grpc"
@@ -14,9 +16,13 @@ import (
 	"github.com/countinghouse/countinghouse/identity/keys"
 )
 
+// invoker makes a unary call of the service Lookups.
+type invoker func(ctx context.Context, method string, request, response proto.Message) error
+
 // askers are the connections of a client's lookups. They ask one server until it fails, and then the next.
 type askers struct {
 	conns   []*grpc.ClientConn
+	packers []*packer // one for each connection
 	present atomic.Uint32
 }
 
@@ -32,7 +38,7 @@ func dialAll(addresses []string, transport grpc.DialOption) (*askers, error) {
 			a.close()
 			return nil, err
 		}
-		a.conns = append(a.conns, conn)
+		a.conns, a.packers = append(a.conns, conn), append(a.packers, &packer{conn: conn})
 	}
 	return a, nil
 }
@@ -43,15 +49,22 @@ func (a *askers) close() {
 	}
 }
 
-// lookUp asks each server at most once.
-func (a *askers) lookUp(ctx context.Context, q *Question) (page *feedpb.Page, err error) {
+// invoke packs a call with others if it can. Otherwise, and if that fails, it asks each server at most once.
+func (a *askers) invoke(ctx context.Context, method string, request, response proto.Message) (err error) {
 	first := int(a.present.Load())
+	isAnswered, leave := a.packers[first].join(ctx, method, request, response)
+	defer leave()
+	if isAnswered {
+		return nil
+	}
 	for i := range a.conns {
 		server := (first + i) % len(a.conns)
-		page, err = ask(ctx, a.conns[server], q)
-		err = keys.Explain(err)
+		err = keys.Explain(ask(ctx, a.conns[server], method, request, response))
 		if !temporary(err) && !lacksService(err) {
-			return page, err
+			return err
+		}
+		if errors.Is(ctx.Err(), context.Canceled) { // that says nothing about the server
+			break
 		}
 		a.present.Store(uint32((server + 1) % len(a.conns)))
 		if ctx.Err() != nil {
@@ -59,39 +72,63 @@ func (a *askers) lookUp(ctx context.Context, q *Question) (page *feedpb.Page, er
 		}
 	}
 	if lacksService(err) {
-		return nil, status.Error(codes.Unimplemented, `the server has no lookups: name a gateway, a sidecar, "countinghouse up" or "countinghouse feed"`)
+		return status.Error(codes.Unimplemented, `the server has no lookups: name a gateway, a sidecar, "countinghouse up" or "countinghouse feed"`)
 	}
-	return nil, err
+	return err
 }
 
-func ask(ctx context.Context, conn *grpc.ClientConn, q *Question) (*feedpb.Page, error) {
+func ask(ctx context.Context, conn *grpc.ClientConn, method string, request, response proto.Message) error {
 	ctx, cancel := context.WithTimeout(ctx, answerWait) // a live server gives up before that
 	defer cancel()
-	page := new(feedpb.Page)
-	return page, conn.Invoke(ctx, lookups[q.Lookup].method, q.request(), page)
+	proto.Reset(response)
+	return conn.Invoke(ctx, method, request, response)
 }
 
 func (q *Question) request() proto.Message {
 	switch q.Lookup {
 	case Fills:
-		return &feedpb.FillsRequest{Account: q.ID, AccountText: q.Text, Instrument: q.Instrument, Limit: q.Limit, Before: q.Before, Clusters: q.Clusters}
+		return &feedpb.FillsRequest{
+			Account: q.ID, AccountText: q.Text, Instrument: q.Instrument, Limit: q.Limit, Before: q.Before, Clusters: q.Clusters, Since: q.Since, Until: q.Until,
+		}
 	case Trades:
-		return &feedpb.TradesRequest{TradeId: q.ID, TradeText: q.Text, Instrument: q.Instrument, Limit: q.Limit, Before: q.Before, Clusters: q.Clusters}
+		return &feedpb.TradesRequest{
+			TradeId: q.ID, TradeText: q.Text, Instrument: q.Instrument, Limit: q.Limit, Before: q.Before, Clusters: q.Clusters, Since: q.Since, Until: q.Until,
+		}
+	case OrderEvents:
+		return &feedpb.OrderEventsRequest{
+			OrderId: q.ID, OrderText: q.Text, Instrument: q.Instrument, Limit: q.Limit, Before: q.Before, Clusters: q.Clusters, Since: q.Since, Until: q.Until,
+		}
+	case Transfers:
+		return &feedpb.TransfersRequest{Account: q.ID, AccountText: q.Text, Limit: q.Limit, Before: q.Before, Clusters: q.Clusters, Since: q.Since, Until: q.Until}
 	}
-	return &feedpb.OrderEventsRequest{OrderId: q.ID, OrderText: q.Text, Instrument: q.Instrument, Limit: q.Limit, Before: q.Before, Clusters: q.Clusters}
+	return &feedpb.OrderStatesRequest{
+		Account: q.spelled(), OrderId: q.Order, ClientOrderId: q.ClientOrder, Open: q.Open,
+		Instrument: q.Instrument, Limit: q.Limit, Before: q.Before, Clusters: q.Clusters, Since: q.Since, Until: q.Until,
+	}
 }
 
-// LookUp returns the next page that has an event, says that some are trimmed, or is the last. Any goroutine may call it.
+// LookUp returns the next page that has an entry or an omission, or is the last. Any goroutine may call it.
 func (c *Client) LookUp(ctx context.Context, q Question) (*feedpb.Page, error) {
+	if err := q.check(); err != nil {
+		return nil, err
+	}
 	for {
-		page, err := c.lookUp(ctx, &q)
-		if err != nil {
+		page := new(feedpb.Page)
+		if err := c.invoke(ctx, lookups[q.Lookup].method, q.request(), page); err != nil {
 			return nil, err
 		}
-		saysSomething := len(page.Found) > 0 || len(page.Trimmed) > 0 || page.Omission != ""
+		saysSomething := len(page.Found)+len(page.Orders)+len(page.Trimmed) > 0 || page.Omission != ""
 		if saysSomething || page.Next == "" {
-			return page, nil
+			return page, q.checkRange(page)
 		}
 		q.Before = page.Next
 	}
+}
+
+// checkRange notices a server of v0.8, which ignores a range of time.
+func (q *Question) checkRange(page *feedpb.Page) error {
+	if slices.ContainsFunc(page.Found, func(f *feedpb.Found) bool { return !q.covers(f.Event.GetTime()) }) {
+		return status.Error(codes.Unimplemented, "the server ignores since and until: upgrade it")
+	}
+	return nil
 }

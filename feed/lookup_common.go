@@ -1,11 +1,9 @@
 package feed
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc/codes"
@@ -20,7 +18,8 @@ type share struct {
 	*cluster
 	before rank
 	*sheet
-	taken int // events of the sheet that are on the page
+	taken   int  // entries of the sheet that are on the page
+	isOlder bool // it was not searched, because all of it is older than the page
 }
 
 // lookUp is Source.lookUp for a list of clusters. Its Page.next has a rank for each cluster with older events, as "name:rank,name:rank".
@@ -35,23 +34,77 @@ func (c *Common) lookUp(ctx context.Context, permit Permit, q *Question) (*feedp
 	if err != nil {
 		return nil, err
 	}
-	if len(shares) == 1 {
-		err = shares[0].search(ctx, permit, q)
-	} else {
-		all, ctx := errgroup.WithContext(ctx)
-		for _, s := range shares {
-			all.Go(func() error { return s.search(ctx, permit, q) })
-		}
-		err = all.Wait()
-	}
-	if err != nil {
+	if err := searchAll(ctx, permit, q, shares); err != nil {
 		return nil, err
 	}
 	page := joinShares(shares, q.limit())
-	if len(page.Found) == 0 && q.Before == "" && q.Instrument != "" && lackAll(ctx, shares, q.Instrument) {
+	isEmpty := len(page.Found)+len(page.Orders) == 0 && q.Before == ""
+	if isEmpty && q.Instrument != "" && lackAll(ctx, shares, q.Instrument) {
 		return nil, status.Errorf(codes.NotFound, "instrument: no shard has %s", q.Instrument)
 	}
 	return page, nil
+}
+
+// searchAll searches the clusters with shards first. It leaves a lake for a later page if they fill this one with newer events.
+func searchAll(ctx context.Context, permit Permit, q *Question, shares []*share) error {
+	var live, ended []*share
+	for _, s := range shares {
+		if s.HasEnded() {
+			ended = append(ended, s)
+		} else {
+			live = append(live, s)
+		}
+	}
+	if err := searchEach(ctx, permit, q, live); err != nil || len(ended) == 0 {
+		return err
+	}
+	since, isFull := timeOfLast(live, q.limit())
+	ended = slices.DeleteFunc(ended, func(s *share) bool {
+		s.sheet, s.isOlder = &sheet{next: s.before}, isFull && s.endsBefore(since)
+		return s.isOlder
+	})
+	return searchEach(ctx, permit, q, ended)
+}
+
+func searchEach(ctx context.Context, permit Permit, q *Question, shares []*share) error {
+	if len(shares) == 1 {
+		return shares[0].search(ctx, permit, q)
+	}
+	all, ctx := errgroup.WithContext(ctx)
+	for _, s := range shares {
+		all.Go(func() error { return s.search(ctx, permit, q) })
+	}
+	return all.Wait()
+}
+
+// timeOfLast returns the time of the last entry of a page, if some shares fill it.
+func timeOfLast(shares []*share, limit int) (time int64, isFull bool) {
+	var times []int64
+	for _, s := range shares {
+		for i := range s.entries {
+			times = append(times, s.entries[i].time)
+		}
+	}
+	if len(times) < limit {
+		return 0, false
+	}
+	slices.Sort(times)
+	return times[len(times)-limit], true
+}
+
+// endsBefore reports whether an ended cluster is known to have nothing from a time on. An import may have grown since its last search.
+func (cl *cluster) endsBefore(time int64) bool {
+	e, hasEnded := cl.state.Load().origin.(endedCluster)
+	if !hasEnded {
+		return false
+	}
+	searched := e.records.known.lake.Load()
+	if searched == nil || searched.lastTime >= time {
+		return false
+	}
+	head, isKnown := e.head()
+	isSameLake := head.History == "" || head.History == searched.history
+	return isKnown && isSameLake && head.End == searched.through
 }
 
 func lackAll(ctx context.Context, shares []*share, instrument string) bool {
@@ -61,9 +114,19 @@ func lackAll(ctx context.Context, shares []*share, instrument string) bool {
 	})
 }
 
+// searched returns the clusters of the feed. For trades it adds the imports, which have no accounts or orders.
+func (c *Common) searched(q *Question) (all []*cluster) {
+	for _, l := range c.list.Last() {
+		if !l.SQLOnly || q.Lookup == Trades && l.IsForImports() {
+			all = append(all, l.Member)
+		}
+	}
+	return all
+}
+
 // shares returns the clusters that a question selects, and that may have older events than its previous page.
 func (c *Common) shares(q *Question) (shares []*share, err error) {
-	all := c.all()
+	all := c.searched(q)
 	if len(all) == 0 {
 		return nil, errNoCluster
 	}
@@ -114,10 +177,10 @@ func (cl *cluster) lookUpAlone(ctx context.Context, permit Permit, q *Question) 
 	if err != nil {
 		return nil, err
 	}
-	shards, has := from.(Source)
-	if !has {
-		return nil, status.Error(codes.FailedPrecondition, "only the lake is left of the cluster: ask SQL")
+	if ended, is := from.(endedCluster); is {
+		return ended.records.lookUp(ctx, Viewer{All: true}, q)
 	}
+	shards := from.(Source)
 	shards.isOneOfMany = false
 	return shards.lookUp(ctx, Viewer{All: true}, q)
 }
@@ -138,55 +201,38 @@ func (s *share) search(ctx context.Context, permit Permit, q *Question) error {
 	return nil
 }
 
-// sheet says that all of an ended cluster's events are in its lake.
-func (e endedCluster) sheet(context.Context, Viewer, *Question, rank) (*sheet, error) {
-	head, isKnown := e.head()
-	if !isKnown {
-		return nil, status.Error(codes.FailedPrecondition, "only its lake is left, and its entry has no end: give it one, or select the other clusters")
-	}
-	written := cmp.Or(head.Written, time.Now())
-	return &sheet{trimmed: &feedpb.Trimmed{GlobalSeq: head.End, Time: written.UnixNano(), Lake: e.Lake}}, nil
+func (e endedCluster) sheet(ctx context.Context, v Viewer, q *Question, before rank) (*sheet, error) {
+	return e.records.sheet(ctx, v, q, before)
 }
 
-// joinShares takes the newest events by time. It stops where a sheet ends that has older events, which might be the next.
+// joinShares takes the newest entries by time. It stops where a sheet ends that has older ones, which might be the next.
 func joinShares(shares []*share, limit int) *feedpb.Page {
 	page := new(feedpb.Page)
-	for records := 0; len(page.Found) < limit; {
+	for records := 0; len(page.Found)+len(page.Orders) < limit; {
 		s := latestShare(shares)
 		if s == nil {
 			break
 		}
-		records += s.sizes[s.taken]
+		records += s.entries[s.taken].records
 		if records > pageRecordsMax {
 			break
 		}
-		s.found[s.taken].Cluster = s.Name
-		page.Found = append(page.Found, s.found[s.taken])
+		s.entries[s.taken].addTo(page, s.Name)
 		s.taken++
 	}
-	var next, onlyTrimmed, omissions []string
+	var next, omissions []string
 	for _, s := range shares {
 		if s.taken > 0 {
 			s.cut(s.taken)
-		} else if len(s.found) > 0 { // events that have come since are not for the next page
-			s.next = rankOf(s.found[0]) + 1
+		} else if len(s.entries) > 0 { // events that have come since are not for the next page
+			s.next = s.entries[0].rank + 1
 		}
 		if s.next != 0 {
 			next = append(next, s.Name+":"+s.next.String())
 		}
-		if s.lacksTrimmed() {
-			s.trimmed.Cluster = s.Name
-			page.Trimmed = append(page.Trimmed, s.trimmed)
-		}
 		if s.omission != "" {
 			omissions = append(omissions, "cluster "+s.Name+": "+s.omission)
 		}
-		if s.next == 0 && s.lacksTrimmed() {
-			onlyTrimmed = append(onlyTrimmed, s.Name+":"+rank(1).String())
-		}
-	}
-	if len(next) > 0 { // the later pages lack their events too
-		next = append(next, onlyTrimmed...)
 	}
 	page.Next, page.Omission = strings.Join(next, ","), strings.Join(omissions, "; ")
 	return page
@@ -196,10 +242,11 @@ func joinShares(shares []*share, limit int) *feedpb.Page {
 func latestShare(shares []*share) (latest *share) {
 	for _, s := range shares {
 		switch {
-		case s.taken == len(s.found) && s.next != 0:
+		case s.isOlder:
+		case s.taken == len(s.entries) && s.next != 0:
 			return nil
-		case s.taken == len(s.found):
-		case latest == nil || s.found[s.taken].Event.Time > latest.found[latest.taken].Event.Time:
+		case s.taken == len(s.entries):
+		case latest == nil || s.entries[s.taken].time > latest.entries[latest.taken].time:
 			latest = s
 		}
 	}

@@ -6,9 +6,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"strconv"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/recorder/catalog"
@@ -18,7 +21,7 @@ import (
 // names is Question.names, and also takes the twin.
 func (l *looking) names(number uint64, text string) bool {
 	isTwin := number != 0 && number == l.twin.number
-	if isTwin && l.q.Text == "" {
+	if isTwin && !l.q.isByText() {
 		return text != "" && record.TextID(text) == number
 	}
 	return isTwin || l.q.names(number, text)
@@ -27,11 +30,7 @@ func (l *looking) names(number uint64, text string) bool {
 // addTwin repeats a search with the twin of the question's id, if that has one.
 func (l *looking) addTwin(ctx context.Context, h *hits, query *storagepb.FindQuery) error {
 	if l.twin == nil {
-		id := catalog.ID{Kind: lookups[l.q.Lookup].kind, Number: query.Id}
-		if l.q.Text != "" {
-			id.Text = id.Number
-		}
-		found, err := l.twinOf(ctx, id)
+		found, err := l.twinOfQuestion(ctx)
 		if err != nil {
 			return err
 		}
@@ -40,11 +39,26 @@ func (l *looking) addTwin(ctx context.Context, h *hits, query *storagepb.FindQue
 	if l.twin.number == 0 {
 		return nil
 	}
-	more, err := l.find(ctx, &storagepb.FindQuery{Sought: query.Sought, Id: l.twin.number, Instrument: query.Instrument, Before: query.Before, Limit: query.Limit})
+	ofTwin := proto.CloneOf(query)
+	ofTwin.Id = l.twin.number
+	more, err := l.find(ctx, ofTwin)
 	if err == nil {
 		h.merge(more)
 	}
 	return err
+}
+
+func (l *looking) twinOfQuestion(ctx context.Context) (twin, error) {
+	id := catalog.ID{Kind: l.q.subject().kind, Number: l.q.number()}
+	switch {
+	case id.Number == 0:
+		return twin{}, nil
+	case l.q.isByText():
+		id.Text = id.Number
+	case id.Number > math.MaxInt64: // so many digits may be a text
+		return twin{number: record.TextID(strconv.FormatUint(id.Number, 10))}, nil
+	}
+	return l.twinOf(ctx, id)
 }
 
 // causes explains each doubt.
@@ -56,15 +70,15 @@ var causes = [...]string{
 
 // explainDoubt refuses or completes the answer for an id whose twin is unknown.
 func (l *looking) explainDoubt(before rank) error {
-	names, why := &lookups[l.q.Lookup], l.twin.doubt
-	isEmpty := len(l.found) == 0 && before == newest
+	names, why := l.q.subject(), l.twin.doubt
+	isEmpty := len(l.entries) == 0 && before == newest
 	switch {
 	case why == noDoubt:
-	case l.q.Text == "":
+	case !l.q.isByText():
 		l.omission = fmt.Sprintf("events that have only %s may be missing: %s", names.text, causes[why])
-	case isEmpty && why == labelsUnread:
+	case isEmpty && why == labelsUnread && !l.hasEnded():
 		return errors.New(causes[why]) // a later call may succeed
-	case isEmpty, why == severalNumbers:
+	case isEmpty && why != labelsUnread, why == severalNumbers:
 		return status.Errorf(codes.FailedPrecondition, "%s: %s: ask with %s", names.text, causes[why], names.id)
 	default:
 		l.omission = fmt.Sprintf("events that have %s beside %s may be found only by %[1]s: %[3]s", names.id, names.text, causes[why])

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -14,30 +15,57 @@ import (
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/record/lineage"
+	"github.com/countinghouse/countinghouse/recorder/catalog"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/finding"
 )
 
-// instrumentsKnownMax bounds the instruments that a memory has. At the bound it is replaced.
-const instrumentsKnownMax = 1 << 17
+// learnedMax bounds how often a memory looks up an instrument or an asset. At the bound it is replaced.
+const learnedMax = 1 << 20
 
 // knowledge is what the lookups in one cluster share. The zero value knows nothing.
-type knowledge struct{ now atomic.Pointer[memory] }
+type knowledge struct {
+	now  atomic.Pointer[memory]
+	lake atomic.Pointer[lakeEnd] // of a cluster that has ended, at its last search
+}
+
+// lakeEnd says how far a lake went.
+type lakeEnd struct {
+	history  lineage.Name
+	through  uint64
+	lastTime int64
+}
 
 // memory has the units and the owners of one history. Each answer of storage says whether they may have changed.
+// What it hands out never changes.
 type memory struct {
 	history lineage.Name
 	origin  uint64 // of the journal
 
-	engine atomic.Uint32 // 0 until it is known
-	isFull atomic.Bool
-	labels labels
+	engine      atomic.Pointer[engine] // nil until it is known
+	instruments sync.Map               // a *listed for each record.Symbol
+	assets      sync.Map               // a *catalog.Asset for each record.Symbol
+	learned     atomic.Int64
+	labels      labels
 
 	mu     sync.RWMutex
-	units  *units                   // nil until the engine is known
-	asOf   map[record.Symbol]uint64 // by instrument in units, the journal's end before its terms were read
 	owners map[holding]ownership
 }
 
-const engineExchange, engineForeign = 1, 2
+// engine says what has written a history.
+type engine struct {
+	isForeign bool
+	currency  *catalog.Asset
+}
+
+// listed has the units of an instrument.
+type listed struct {
+	symbol record.Symbol
+	name   string
+	scale  *scale
+	assets assets
+	asOf   uint64 // the journal's end before its terms were read
+}
 
 type holding struct {
 	participant string
@@ -49,8 +77,8 @@ type ownership struct{ since, asOf uint64 }
 
 func (k *knowledge) of(history lineage.Name, origin uint64) *memory {
 	m := k.now.Load()
-	if isOutdated := m == nil || m.history != history || m.origin != origin || m.isFull.Load(); isOutdated {
-		m = &memory{history: history, origin: origin, asOf: map[record.Symbol]uint64{}, owners: map[holding]ownership{}}
+	if isOutdated := m == nil || m.history != history || m.origin != origin || m.learned.Load() >= learnedMax; isOutdated {
+		m = &memory{history: history, origin: origin, owners: map[holding]ownership{}}
 		k.now.Store(m)
 	}
 	return m
@@ -59,86 +87,139 @@ func (k *knowledge) of(history lineage.Name, origin uint64) *memory {
 // isExchange reports whether the exchange is known to write the cluster.
 func (k *knowledge) isExchange() bool {
 	m := k.now.Load()
-	return m != nil && m.engine.Load() == engineExchange
+	if m == nil {
+		return false
+	}
+	known := m.engine.Load()
+	return known != nil && !known.isForeign
 }
 
 // learnEngine must be called only if the cluster has records.
-func (m *memory) learnEngine(ctx context.Context, s Source) (isForeign bool, err error) {
-	if engine := m.engine.Load(); engine != 0 {
-		return engine == engineForeign, nil
+func (m *memory) learnEngine(ctx context.Context, s Source) (*engine, error) {
+	if known := m.engine.Load(); known != nil {
+		return known, nil
 	}
-	if isForeign, err = s.isForeign(ctx); err != nil {
-		return false, err
+	isForeign, err := s.isForeign(ctx)
+	if err != nil {
+		return nil, err
 	}
-	u, engine := newUnits(s), uint32(engineExchange)
-	if isForeign {
-		u.foreign, engine = newForeign(s, 0), engineForeign
+	currency, err := newUnits(s).money(ctx)
+	if err != nil {
+		return nil, err
 	}
-	if _, err := u.money(ctx); err != nil {
-		return false, err
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.units == nil {
-		m.units = u
-		m.engine.Store(engine)
-	}
-	return isForeign, nil
+	m.engine.Store(&engine{isForeign, currency})
+	return m.engine.Load(), nil
 }
 
-// learnUnits looks up the instruments that the memory lacks, or whose terms may have changed.
-func (l *looking) learnUnits(ctx context.Context, events [][]record.Record) error {
-	m := l.memory
+// listing looks an instrument up unless the memory has its present terms.
+func (l *looking) listing(ctx context.Context, sym record.Symbol) (*listed, error) {
+	if known := l.memory.current(sym, l.answer); known != nil {
+		return known, nil
+	}
+	m, found := l.memory, newUnits(l.Source)
+	if earlier, isKnown := m.instruments.Load(sym); isKnown {
+		found.scales[sym] = earlier.(*listed).scale // it never changes
+	}
+	if m.engine.Load().isForeign {
+		found.foreign = newForeign(l.Source, l.answer.End)
+	}
+	one := &listed{symbol: sym, asOf: l.answer.End}
+	var err error
+	if one.assets, err = found.assetsOf(ctx, sym); err != nil {
+		return nil, err
+	}
+	if one.scale, err = found.scale(ctx, sym); err != nil {
+		return nil, err
+	}
+	if one.name, err = found.name(ctx, sym); err != nil {
+		return nil, err
+	}
+	one.name = strings.Clone(one.name) // it lies in a slab
+	m.instruments.Store(sym, one)
+	m.learned.Add(1)
+	return one, nil
+}
+
+// current returns nil if the memory lacks an instrument, or if its terms may have changed.
+func (m *memory) current(sym record.Symbol, answer *client.Found) *listed {
+	cached, _ := m.instruments.Load(sym)
+	if known, _ := cached.(*listed); known != nil && known.asOf >= answer.TermsThrough {
+		return known
+	}
+	return nil
+}
+
+// learnInstruments looks up those of some events at the same time.
+func (l *looking) learnInstruments(ctx context.Context, events [][]record.Record) error {
 	var unknown []record.Symbol
-	m.mu.RLock()
 	for _, rs := range events {
 		sym := rs[0].Instrument
-		asOf, isKnown := m.asOf[sym]
-		if isCurrent := isKnown && asOf >= l.answer.TermsThrough; !isCurrent && sym != accountStream && !slices.Contains(unknown, sym) {
+		if sym != accountStream && l.memory.current(sym, l.answer) == nil && !slices.Contains(unknown, sym) {
 			unknown = append(unknown, sym)
 		}
 	}
-	m.mu.RUnlock()
 	if len(unknown) == 0 {
 		return nil
 	}
 	all, ctx := errgroup.WithContext(ctx)
 	all.SetLimit(lookupsMax)
 	for _, sym := range unknown {
-		all.Go(func() error { return m.learnInstrument(ctx, l.Source, sym, l.answer.End) })
+		all.Go(func() error {
+			_, err := l.listing(ctx, sym)
+			return err
+		})
 	}
 	return all.Wait()
 }
 
-func (m *memory) learnInstrument(ctx context.Context, s Source, sym record.Symbol, end uint64) error {
-	found := newUnits(s)
-	m.mu.RLock()
-	found.scales[sym] = m.units.scales[sym] // it never changes
-	m.mu.RUnlock()
-	if m.engine.Load() == engineForeign {
-		found.foreign = newForeign(s, end)
-		if _, err := found.foreign.termsOf(ctx, sym); err != nil {
-			return err
-		}
+// recalling is the measurer of one lookup.
+type recalling struct {
+	l    *looking
+	last *listed
+}
+
+func (r *recalling) listed(ctx context.Context, sym record.Symbol) (*listed, error) {
+	if r.last != nil && r.last.symbol == sym {
+		return r.last, nil
 	}
-	if _, err := found.scale(ctx, sym); err != nil {
-		return err
+	found, err := r.l.listing(ctx, sym)
+	if err != nil {
+		return new(listed), err
 	}
-	if _, err := found.name(ctx, sym); err != nil {
-		return err
+	r.last = found
+	return found, nil
+}
+
+func (r *recalling) scale(ctx context.Context, sym record.Symbol) (*scale, error) {
+	known, err := r.listed(ctx, sym)
+	return known.scale, err
+}
+
+func (r *recalling) assetsOf(ctx context.Context, sym record.Symbol) (assets, error) {
+	known, err := r.listed(ctx, sym)
+	return known.assets, err
+}
+
+func (r *recalling) name(ctx context.Context, sym record.Symbol) (string, error) {
+	known, err := r.listed(ctx, sym)
+	return known.name, err
+}
+
+func (r *recalling) money(context.Context) (*catalog.Asset, error) {
+	return r.l.memory.engine.Load().currency, nil
+}
+
+func (r *recalling) asset(ctx context.Context, name record.Symbol) (*catalog.Asset, error) {
+	m := r.l.memory
+	if known, isKnown := m.assets.Load(name); isKnown {
+		return known.(*catalog.Asset), nil
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if asOf, isKnown := m.asOf[sym]; isKnown && asOf >= end {
-		return nil
+	found, err := newUnits(r.l.Source).asset(ctx, name)
+	if err == nil {
+		m.assets.Store(name, found)
+		m.learned.Add(1)
 	}
-	if m.units.foreign != nil {
-		delete(m.units.foreign.terms, sym)
-	}
-	m.units.adopt(found, sym)
-	m.asOf[sym] = end
-	m.isFull.Store(len(m.asOf) >= instrumentsKnownMax)
-	return nil
+	return found, err
 }
 
 // since is sight.lookUp, as of a global sequence number or later.
@@ -164,7 +245,7 @@ func (l *looking) since(ctx context.Context, account, at uint64) (uint64, error)
 	return since, nil
 }
 
-// checkOwner refuses a trader the fills of another participant's account.
+// checkOwner refuses a trader the events of another participant's account.
 func (l *looking) checkOwner(ctx context.Context, account, twin uint64) error {
 	if l.All {
 		return nil
@@ -241,26 +322,23 @@ func (l *looking) convertWith(ctx context.Context, events [][]record.Record, v V
 	if len(events) == 0 {
 		return nil, nil
 	}
-	if _, err := l.memory.learnEngine(ctx, l.Source); err != nil {
+	writer, err := l.memory.learnEngine(ctx, l.Source)
+	if err != nil {
 		return nil, err
 	}
-	if err := l.learnUnits(ctx, events); err != nil {
+	if err := l.learnInstruments(ctx, events); err != nil {
 		return nil, err
 	}
 	shown, err := l.shown(ctx, events, v)
 	if err != nil {
 		return nil, err
 	}
-	// The converter now finds all that it needs, so it neither calls storage nor changes the shared maps.
-	l.memory.mu.RLock()
-	defer l.memory.mu.RUnlock()
-	shared := l.memory.units
-	u := &units{Source: l.Source, scales: shared.scales, currency: shared.currency, names: shared.names, foreign: shared.foreign}
-	u.slabs.texts.Large = true
-	u.slabs.events.Expect(len(events))
-	if l.q.Lookup == Fills {
-		u.slabs.trades.Expect(len(events))
-		u.slabs.tradeBodies.Expect(len(events))
+	room, from := new(slabs), &recalling{l: l}
+	room.texts.Expect(textBytesUsual * len(events))
+	room.events.Expect(len(events))
+	if finding.IsTrade(&events[0][0]) {
+		room.trades.Expect(len(events))
+		room.tradeBodies.Expect(len(events))
 	}
 	out, details := make([]*feedpb.Event, len(events)), new(record.Details)
 	var own []*record.Record
@@ -272,16 +350,19 @@ func (l *looking) convertWith(ctx context.Context, events [][]record.Record, v V
 		for k := range rs {
 			own = append(own, &rs[k])
 		}
-		c := converter{units: u, details: details}
-		if out[i], err = c.found(ctx, own, shown[i].parts, v); err != nil {
+		c := converter{slabs: room, isForeign: writer.isForeign, details: details}
+		if out[i], err = c.found(ctx, from, own, shown[i].parts, v); err != nil {
 			return nil, err
 		}
 	}
 	return out, nil
 }
 
+// textBytesUsual is about how much text a trade with textual ids has.
+const textBytesUsual = 160
+
 // found converts the records of one event; see storagepb.EventRecords.
-func (c *converter) found(ctx context.Context, rs []*record.Record, shown parts, v Viewer) (*feedpb.Event, error) {
+func (c *converter) found(ctx context.Context, from measurer, rs []*record.Record, shown parts, v Viewer) (*feedpb.Event, error) {
 	event := rs[0]
 	if event.IsNote() {
 		j := record.ReadNotes(rs).Rejection
@@ -292,12 +373,16 @@ func (c *converter) found(ctx context.Context, rs []*record.Record, shown parts,
 	}
 	for ; rs[len(rs)-1].GlobalSeq < event.GlobalSeq; rs = rs[:len(rs)-1] {
 		earlier := rs[len(rs)-1]
-		namesOther := c.units.foreign != nil && earlier.Type == record.TypeOrderNamed && earlier.GlobalSeq+1 != event.GlobalSeq
+		namesOther := c.isForeign && earlier.Type == record.TypeOrderNamed && earlier.GlobalSeq+1 != event.GlobalSeq
 		if !namesOther {
 			c.learn(earlier)
 		}
 	}
-	e, err := c.event(ctx, rs, shown)
+	m, err := measure(ctx, from, event, c.finer[event.Instrument])
+	if err != nil {
+		return nil, err
+	}
+	e, err := c.event(rs, m, shown)
 	if err == nil && v.All {
 		e.Data, e.Fields = c.data(), c.fields()
 	}

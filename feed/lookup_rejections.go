@@ -17,7 +17,7 @@ func (l *looking) addRejections(ctx context.Context, h *hits, order *storagepb.F
 	if len(h.events) == 0 {
 		return nil
 	}
-	if isForeign, err := l.memory.learnEngine(ctx, l.Source); isForeign || err != nil {
+	if writer, err := l.memory.learnEngine(ctx, l.Source); err != nil || writer.isForeign {
 		return err
 	}
 	last, first := &h.events[0][0], &h.events[len(h.events)-1][0]
@@ -31,7 +31,7 @@ func (l *looking) addRejections(ctx context.Context, h *hits, order *storagepb.F
 	endedLongAgo := order.Before == 0 && last.GlobalSeq+lateRecords <= l.answer.End && hasEnded(h.events)
 	if endedLongAgo {
 		query.Before = last.GlobalSeq + lateRecords
-		l.omission = fmt.Sprintf("rejections long after the order's end, from global_seq %d on, are not searched: ask SQL's table rejections", query.Before)
+		l.omission = fmt.Sprintf("rejections long after the order's end, from global_seq %d on, are not searched: they are in SQL's table rejections", query.Before)
 	}
 	rejections, err := l.find(ctx, query)
 	if err == nil {

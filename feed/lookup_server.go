@@ -3,11 +3,10 @@ package feed
 import (
 	"context"
 	"net/http"
-	"net/url"
 	"runtime"
 	"strconv"
-	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -21,10 +20,12 @@ import (
 )
 
 const (
-	// lookupWait bounds a lookup's search. It is longer than an election.
-	lookupWait = 5 * time.Second
-	// turnsMax bounds the lookups that a server runs at once. Others wait, for up to lookupWait. A lookup of one trade or
-	// order in one instrument takes one turn, and any other takes wideTurns.
+	// shardsWait bounds a search of the shards, and the wait for a turn. It is longer than an election.
+	shardsWait = 5 * time.Second
+	// lookupWait bounds all searches of a lookup, with those of the lake. It is less than a client waits.
+	lookupWait = answerWait - 3*time.Second
+	// turnsMax bounds the lookups that a server runs at once. Others wait, for up to shardsWait. A lookup of one trade or
+	// order takes one turn, and any other takes wideTurns.
 	turnsMax  = 128
 	wideTurns = 4
 	// lookupsAdmittedMax bounds those that run or wait, and participantLookupsMax those of one trader's participant.
@@ -50,30 +51,67 @@ func (s *Server) LookupRoutes() map[string]http.Handler {
 // ShareProcess says that a writer and its storage node run in this process. Lookups then wait for nothing but processors, so
 // they get all but one of those. Call it before the server serves.
 func (s *Server) ShareProcess() {
+	s.sharesProcess = true
 	s.turns = semaphore.NewWeighted(int64(min(turnsMax, wideTurns*max(1, runtime.GOMAXPROCS(0)-1))))
 }
 
 // answer admits a lookup, and counts it.
 func (s *Server) answer(ctx context.Context, q *Question) (page *feedpb.Page, err error) {
-	began := time.Now()
-	defer func() { s.counts.note(q.Lookup, err, time.Since(began)) }()
-	v, err := s.viewer(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.admit(v); err != nil {
-		return nil, err
-	}
-	defer s.dismiss(v)
 	turns := int64(wideTurns)
-	if q.Lookup != Fills && q.Instrument != "" {
+	if isNarrow := q.subject() == tradesByID || q.subject() == orderEvents || q.subject() == openOrders; isNarrow {
 		turns = 1
 	}
-	if err := s.awaitTurns(ctx, turns); err != nil {
-		return nil, err
+	err = s.admitted(ctx, q.Lookup, turns, func(ctx context.Context, v Viewer) (err error) {
+		page, err = s.lookUp(ctx, v, q)
+		return err
+	})
+	return page, err
+}
+
+// admitted calls do once a lookup has its turns, and counts it.
+func (s *Server) admitted(ctx context.Context, l Lookup, turns int64, do func(context.Context, Viewer) error) (err error) {
+	began := time.Now()
+	defer func() {
+		if err == nil || !isPacked(ctx) { // its client asks again
+			s.counts.note(l, err, time.Since(began))
+		}
+	}()
+	v, err := s.viewer(ctx)
+	if err != nil {
+		return err
 	}
-	defer s.turns.Release(turns)
-	return s.lookUp(ctx, v, q)
+	if err := s.admit(v); err != nil {
+		return err
+	}
+	defer s.dismiss(v)
+	if err := s.awaitTurns(ctx, turns); err != nil {
+		return err
+	}
+	t := &heldTurns{of: s.turns}
+	t.weight.Store(turns)
+	defer t.end()
+	return do(context.WithValue(ctx, turnKey{}, t), v)
+}
+
+// heldTurns is a running lookup's share of the processors.
+type heldTurns struct {
+	of     *semaphore.Weighted
+	weight atomic.Int64 // 0 once it has ended
+}
+
+type turnKey struct{}
+
+func (t *heldTurns) end() { t.of.Release(t.weight.Swap(0)) }
+
+// aside runs a slow part of a lookup, which must not hold up others. The lookup gives up its turn, or leaves its pack.
+func aside(ctx context.Context, slow func() error) error {
+	if isPacked(ctx) {
+		return errAskAlone
+	}
+	if t, hasTurn := ctx.Value(turnKey{}).(*heldTurns); hasTurn {
+		t.end()
+	}
+	return slow()
 }
 
 func (s *Server) admit(v Viewer) error {
@@ -104,11 +142,11 @@ func (s *Server) awaitTurns(ctx context.Context, turns int64) error {
 	if s.turns.TryAcquire(turns) {
 		return nil
 	}
-	waiting, cancel := context.WithTimeout(ctx, lookupWait)
+	waiting, cancel := context.WithTimeout(ctx, shardsWait)
 	defer cancel()
 	err := s.turns.Acquire(waiting, turns)
 	if err != nil && ctx.Err() == nil {
-		return status.Errorf(codes.ResourceExhausted, "the lookup has waited %v for its turn: call again, or use another server", lookupWait)
+		return status.Errorf(codes.ResourceExhausted, "the lookup has waited %v for its turn: call again, or use another server", shardsWait)
 	}
 	return status.FromContextError(err).Err()
 }
@@ -120,15 +158,47 @@ type lookupService struct {
 }
 
 func (s lookupService) Fills(ctx context.Context, r *feedpb.FillsRequest) (*feedpb.Page, error) {
-	return s.answer(ctx, &Question{Fills, r.Account, r.AccountText, r.Instrument, r.Limit, r.Before, r.Clusters})
+	q := listOf(Fills, r)
+	q.ID, q.Text, q.Instrument = r.Account, r.AccountText, r.Instrument
+	return s.answer(ctx, q)
 }
 
 func (s lookupService) Trades(ctx context.Context, r *feedpb.TradesRequest) (*feedpb.Page, error) {
-	return s.answer(ctx, &Question{Trades, r.TradeId, r.TradeText, r.Instrument, r.Limit, r.Before, r.Clusters})
+	q := listOf(Trades, r)
+	q.ID, q.Text, q.Instrument = r.TradeId, r.TradeText, r.Instrument
+	return s.answer(ctx, q)
 }
 
 func (s lookupService) OrderEvents(ctx context.Context, r *feedpb.OrderEventsRequest) (*feedpb.Page, error) {
-	return s.answer(ctx, &Question{OrderEvents, r.OrderId, r.OrderText, r.Instrument, r.Limit, r.Before, r.Clusters})
+	q := listOf(OrderEvents, r)
+	q.ID, q.Text, q.Instrument = r.OrderId, r.OrderText, r.Instrument
+	return s.answer(ctx, q)
+}
+
+func (s lookupService) Transfers(ctx context.Context, r *feedpb.TransfersRequest) (*feedpb.Page, error) {
+	q := listOf(Transfers, r)
+	q.ID, q.Text = r.Account, r.AccountText
+	return s.answer(ctx, q)
+}
+
+func (s lookupService) OrderStates(ctx context.Context, r *feedpb.OrderStatesRequest) (*feedpb.Page, error) {
+	q := listOf(OrderStates, r)
+	q.ID, q.Text = numberOrText(r.Account)
+	q.Order, q.ClientOrder, q.Open, q.Instrument = r.OrderId, r.ClientOrderId, r.Open, r.Instrument
+	return s.answer(ctx, q)
+}
+
+// listRequest has the fields that the requests of all lists share.
+type listRequest interface {
+	GetLimit() uint32
+	GetBefore() string
+	GetClusters() []string
+	GetSince() int64
+	GetUntil() int64
+}
+
+func listOf(l Lookup, r listRequest) *Question {
+	return &Question{Lookup: l, Limit: r.GetLimit(), Before: r.GetBefore(), Clusters: r.GetClusters(), Since: r.GetSince(), Until: r.GetUntil()}
 }
 
 func (s lookupService) answer(ctx context.Context, q *Question) (*feedpb.Page, error) {
@@ -138,7 +208,7 @@ func (s lookupService) answer(ctx context.Context, q *Question) (*feedpb.Page, e
 	}
 	const eventBytesUsual = 320
 	encoded := new(feedpb.Page)
-	encoded.ProtoReflect().SetUnknown(feedwire.AppendPage(make([]byte, 0, eventBytesUsual*(len(page.Found)+1)), page)) // see batches.flush
+	encoded.ProtoReflect().SetUnknown(feedwire.AppendPage(make([]byte, 0, eventBytesUsual*(len(page.Found)+len(page.Orders)+1)), page)) // see batches.flush
 	return encoded, nil
 }
 
@@ -166,40 +236,3 @@ func (s *Server) serveLookup(w http.ResponseWriter, r *http.Request, l Lookup) {
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(writeWait)) // if it fails, so does the write
 	_, _ = w.Write(text)                                                          // the caller has gone
 }
-
-// questionOf refuses unknown, empty and repeated parameters, so that a misspelled one does not change the answer.
-func questionOf(l Lookup, rawQuery string) (*Question, error) {
-	query, err := url.ParseQuery(rawQuery)
-	if err != nil {
-		return nil, status.Errorf(codes.InvalidArgument, "the query is malformed: %v", err)
-	}
-	q, id, text := &Question{Lookup: l}, lookups[l].id, lookups[l].text
-	for name, given := range query {
-		value, isValid := given[0], len(given) == 1 && given[0] != ""
-		switch camelCase.Replace(name) {
-		case id:
-			q.ID, err = strconv.ParseUint(value, 10, 64)
-		case text:
-			q.Text = value
-		case "instrument":
-			q.Instrument = value
-		case "limit":
-			var limit uint64
-			limit, err = strconv.ParseUint(value, 10, 32)
-			q.Limit = uint32(limit)
-		case "before":
-			q.Before, isValid = value, len(given) == 1
-		case "clusters", "cluster":
-			q.Clusters, isValid = append(q.Clusters, strings.Split(strings.Join(given, ","), ",")...), true
-		default:
-			return nil, status.Errorf(codes.InvalidArgument, "%.40q is no parameter: use %s, %s, instrument, limit, before or clusters", name, id, text)
-		}
-		if err != nil || !isValid {
-			return nil, status.Errorf(codes.InvalidArgument, "%s: %.40q is no valid value", name, strings.Join(given, ","))
-		}
-	}
-	return q, nil
-}
-
-// camelCase turns the name of a request's field into that of its parameter.
-var camelCase = strings.NewReplacer("_id", "Id", "_text", "Text")

@@ -28,11 +28,12 @@ type timed struct {
 func (c *timed) sheet(_ context.Context, _ Viewer, q *Question, before rank) (*sheet, error) {
 	s, reach := new(sheet), c.dice.IntN(2*q.limit())
 	for n := min(uint64(len(c.times)), uint64(before-1)/2); n > 0; n-- {
-		if len(s.found) == min(reach, q.limit()) {
+		if len(s.entries) == min(reach, q.limit()) {
 			s.next = rankAfter(n)
 			break
 		}
-		s.found, s.sizes = append(s.found, &feedpb.Found{Event: &feedpb.Event{GlobalSeq: n, Time: c.times[n-1]}}), append(s.sizes, 1)
+		f := &feedpb.Found{Event: &feedpb.Event{GlobalSeq: n, Time: c.times[n-1]}}
+		s.entries = append(s.entries, entry{found: f, rank: rankOf(f), time: f.Event.Time, records: 1})
 	}
 	return s, c.fault
 }
@@ -89,23 +90,14 @@ func TestCommonLookupsPassOverNoCluster(t *testing.T) {
 	dice := rand.New(rand.NewPCG(1, 1))
 	common := commonOf(map[string]origin{
 		"down": &timed{dice: dice, fault: status.Error(codes.Unavailable, "no leader")},
-		"old":  endedCluster{clusters.Cluster{Lake: "s3://old", End: clusters.End{GlobalSeq: 9}}},
+		"old":  endedCluster{Cluster: clusters.Cluster{Lake: "s3://old"}, records: Source{known: new(knowledge)}},
 	})
-	if _, err := common.lookUp(t.Context(), Everybody, &Question{ID: 1}); status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), "cluster down") {
+	if _, err := common.lookUp(t.Context(), Everybody, &Question{ID: 1, Clusters: []string{"down"}}); status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), "cluster down") {
 		t.Errorf("with a cluster that is down: %v", err)
 	}
-	page, err := common.lookUp(t.Context(), Everybody, &Question{ID: 1, Clusters: []string{"old"}})
-	if err != nil || len(page.Trimmed) != 1 || page.Trimmed[0].GlobalSeq != 9 || page.Trimmed[0].Cluster != "old" {
-		t.Errorf("with a cluster that has ended: %v, %v", page, err)
-	}
 	common = commonOf(map[string]origin{"old": named(common.all(), "old").state.Load().origin, "spot": &timed{dice: dice, times: []int64{1, 2, 3}}})
-	for q := (&Question{ID: 1, Limit: 1}); ; q.Before = page.Next {
-		if page, err = common.lookUp(t.Context(), Everybody, q); err != nil || len(page.Trimmed) != 1 {
-			t.Fatalf("before %q: %v, %v", q.Before, page, err)
-		}
-		if page.Next == "" {
-			break
-		}
+	if page, err := common.lookUp(t.Context(), Everybody, &Question{ID: 1}); status.Code(err) != codes.FailedPrecondition || !strings.Contains(err.Error(), "--lake-server") {
+		t.Errorf("with a cluster that has ended, and no server of its lake: %v, %v", page, err)
 	}
 	for _, before := range []string{"7", "old:", "new:7", "old:7,old:7"} {
 		if _, err := common.lookUp(t.Context(), Everybody, &Question{ID: 1, Before: before}); status.Code(err) != codes.InvalidArgument {

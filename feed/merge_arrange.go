@@ -45,7 +45,7 @@ func (m *merge) arrange(ctx context.Context, all []*cluster) error {
 		}
 		p.leftOut, p.fault = nil, waiting[cl]
 		if m.leavesOut(cl, all) {
-			p.leftOut = endedCluster{cl.Cluster}.errLeftOut()
+			p.leftOut = endedCluster{Cluster: cl.Cluster}.errLeftOut()
 			m.at.remove(cl.Name)
 			continue
 		}

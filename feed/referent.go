@@ -121,9 +121,7 @@ func (l *looking) lastAccount(ctx context.Context, later *record.Record, order u
 		if read > namesakesMax {
 			return referent{isUnknown: true}, true, nil
 		}
-		for _, part := range l.answer.Parts {
-			f.isUnknown = f.isUnknown || part.TrimmedGlobalSeq != 0
-		}
+		f.isUnknown = f.isUnknown || h.trimmed != 0
 	}
 	return f, false, nil
 }

@@ -11,7 +11,7 @@ import (
 // search calls read, which looks for earlier records. A shard that is being filled again lacks some without an error. So
 // "not found" counts only from a second read, after storage was seen to be whole.
 func (s Source) search(ctx context.Context, read func() (found bool, err error)) error {
-	if found, err := read(); found || err != nil {
+	if found, err := read(); found || err != nil || s.hasEnded() {
 		return err
 	}
 	if err := s.checkWhole(ctx); err != nil {

@@ -24,13 +24,14 @@ const (
 // Server is a feedpb.FeedServer, and the http.Handler of Pattern. It also serves the lookups.
 type Server struct {
 	feedpb.UnimplementedFeedServer
-	read     func(context.Context, Viewer, *feedpb.FollowRequest, consumer) error
-	lookUp   func(context.Context, Viewer, *Question) (*feedpb.Page, error)
-	viewer   func(context.Context) (Viewer, error)
-	turns    *semaphore.Weighted // of the lookups that run
-	counts   *lookupCounts
-	stopping context.Context
-	stop     context.CancelFunc
+	read          func(context.Context, Viewer, *feedpb.FollowRequest, consumer) error
+	lookUp        func(context.Context, Viewer, *Question) (*feedpb.Page, error)
+	viewer        func(context.Context) (Viewer, error)
+	turns         *semaphore.Weighted // of the lookups that run
+	counts        *lookupCounts
+	sharesProcess bool
+	stopping      context.Context
+	stop          context.CancelFunc
 
 	mu        sync.Mutex
 	consumers map[Viewer]int // guarded by mu

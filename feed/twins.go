@@ -32,7 +32,7 @@ const (
 func (s Source) findLabel(ctx context.Context, l catalog.Label) (number uint64, isStated bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
-	return catalog.FindLabel(ctx, s.Storage, l)
+	return catalog.FindLabel(ctx, s.shelf(), l)
 }
 
 // findTwin reads a label with the claim HasNumber or HasText.
@@ -53,7 +53,9 @@ func (s Source) findTwin(ctx context.Context, l catalog.Label) (twin, error) {
 }
 
 // hasNoLabels needs the answer of a search, as do the methods below.
-func (l *looking) hasNoLabels() bool { return l.known.isExchange() || l.answer.End == 0 }
+func (l *looking) hasNoLabels() bool {
+	return l.known.isExchange() || l.answer.End == 0 || l.isOfImports()
+}
 
 // mayBeSplit reports whether a text of a kind may be stored both alone and beside a number.
 func (l *looking) mayBeSplit(ctx context.Context, kind catalog.IDKind) (bool, error) {
@@ -155,14 +157,22 @@ func (s Source) readCompleteness(ctx context.Context) (bool, error) {
 	if err != nil || !isForeign {
 		return true, err
 	}
+	mark, err := s.lastMark(ctx)
+	return catalog.CoverageOf(&mark).IsComplete, err
+}
+
+func (s Source) lastMark(ctx context.Context) (record.Record, error) {
+	if s.hasEnded() {
+		_, last, err := s.accountsInLake(ctx)
+		return last, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
 	last, err := s.Storage.LastSeq(ctx, accountStream, client.Replica{})
 	if err != nil {
-		return false, err
+		return record.Record{}, err
 	}
-	mark, err := s.record(ctx, accountStream, last)
-	return catalog.CoverageOf(&mark).IsComplete, err
+	return s.record(ctx, accountStream, last)
 }
 
 // ownID returns the id of the first record's trade, or else of its order. The event's details follow that record.

@@ -138,6 +138,9 @@ func find[T any](ctx context.Context, u *units, name record.Symbol, known func()
 	if known() == nil && u.Exchange != nil {
 		err = errors.Join(err, u.askExchange(ctx))
 	}
+	if mayBeTrimmed := known() == nil && err == nil && !u.hasEnded(); mayBeTrimmed && !u.sparesLake {
+		err = u.readInLake(ctx, name)
+	}
 	switch {
 	case known() != nil:
 		return known(), nil
@@ -173,6 +176,9 @@ func (u *units) firstValid(ctx context.Context, stream record.Symbol) (record.Re
 }
 
 func (u *units) readScale(ctx context.Context, instrument record.Symbol) error {
+	if u.hasEnded() {
+		return u.readListingInLake(ctx, instrument)
+	}
 	first, err := u.firstValid(ctx, instrument)
 	if err != nil || first.Type != record.TypeInstrumentListed {
 		return err
@@ -211,9 +217,12 @@ func (u *units) readState(ctx context.Context, instrument record.Symbol, seq uin
 // readName reads a long name from the instrument's stream, or from the catalog of a foreign engine.
 func (u *units) readName(ctx context.Context, instrument record.Symbol) (err error) {
 	var terms catalog.Terms
-	if u.foreign != nil {
+	switch {
+	case u.foreign != nil:
 		terms, err = u.foreign.termsOf(ctx, instrument)
-	} else {
+	case u.hasEnded():
+		return u.readListingInLake(ctx, instrument)
+	default:
 		terms.Name, err = history.ReadName(ctx, u.Storage, instrument, client.Replica{})
 	}
 	if terms.Name != "" && !record.IsSymbol(terms.Name) {
@@ -224,6 +233,9 @@ func (u *units) readName(ctx context.Context, instrument record.Symbol) (err err
 
 // readAsset searches the instruments for one that exchanges the asset.
 func (u *units) readAsset(ctx context.Context, name record.Symbol) error {
+	if u.hasEnded() {
+		return u.readAssetInLake(ctx, name)
+	}
 	ends, err := history.Of(u.Storage).ReadEnds(ctx, nil)
 	for instrument := range ends {
 		if err == nil && u.assets[name] == nil && u.scales[instrument] == nil {
@@ -235,6 +247,9 @@ func (u *units) readAsset(ctx context.Context, name record.Symbol) error {
 
 // readCurrency needs more than the first record only if release 715613b wrote that, which stated no currency.
 func (u *units) readCurrency(ctx context.Context, stream record.Symbol) error {
+	if u.hasEnded() {
+		return u.readCurrencyInLake(ctx)
+	}
 	first, err := u.firstValid(ctx, stream)
 	if u.learn(&first); err != nil || u.currency != nil {
 		return err

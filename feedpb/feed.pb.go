@@ -552,13 +552,14 @@ func (x Found_Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Found_Role.Descriptor instead.
 func (Found_Role) EnumDescriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{4, 0}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{10, 0}
 }
 
 type FillsRequest struct {
-	state       protoimpl.MessageState `protogen:"open.v1"`
-	Account     uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
-	AccountText string                 `protobuf:"bytes,2,opt,name=account_text,json=accountText,proto3" json:"account_text,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// In a URL it may also be a text, and so may tradeId and orderId below.
+	Account     uint64 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
+	AccountText string `protobuf:"bytes,2,opt,name=account_text,json=accountText,proto3" json:"account_text,omitempty"`
 	// Empty for all instruments.
 	Instrument string `protobuf:"bytes,3,opt,name=instrument,proto3" json:"instrument,omitempty"`
 	// At most 1,000; 0 for 50.
@@ -566,7 +567,10 @@ type FillsRequest struct {
 	// Page.next of the previous page; empty for the first.
 	Before string `protobuf:"bytes,5,opt,name=before,proto3" json:"before,omitempty"`
 	// Only for the common feed: the clusters to search. Empty for all.
-	Clusters      []string `protobuf:"bytes,6,rep,name=clusters,proto3" json:"clusters,omitempty"`
+	Clusters []string `protobuf:"bytes,6,rep,name=clusters,proto3" json:"clusters,omitempty"`
+	// Only events from this time on, and before until; 0 for no bound. A URL also takes a date, or a time such as 2026-01-02T15:04:05Z.
+	Since         int64 `protobuf:"varint,7,opt,name=since,proto3" json:"since,omitempty"`
+	Until         int64 `protobuf:"varint,8,opt,name=until,proto3" json:"until,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -643,6 +647,20 @@ func (x *FillsRequest) GetClusters() []string {
 	return nil
 }
 
+func (x *FillsRequest) GetSince() int64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
+}
+
+func (x *FillsRequest) GetUntil() int64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
+}
+
 // The fields from instrument on are those of FillsRequest.
 type TradesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -652,6 +670,8 @@ type TradesRequest struct {
 	Limit         uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
 	Before        string                 `protobuf:"bytes,5,opt,name=before,proto3" json:"before,omitempty"`
 	Clusters      []string               `protobuf:"bytes,6,rep,name=clusters,proto3" json:"clusters,omitempty"`
+	Since         int64                  `protobuf:"varint,7,opt,name=since,proto3" json:"since,omitempty"`
+	Until         int64                  `protobuf:"varint,8,opt,name=until,proto3" json:"until,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -728,6 +748,20 @@ func (x *TradesRequest) GetClusters() []string {
 	return nil
 }
 
+func (x *TradesRequest) GetSince() int64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
+}
+
+func (x *TradesRequest) GetUntil() int64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
+}
+
 // The fields from instrument on are those of FillsRequest.
 type OrderEventsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -737,6 +771,8 @@ type OrderEventsRequest struct {
 	Limit         uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
 	Before        string                 `protobuf:"bytes,5,opt,name=before,proto3" json:"before,omitempty"`
 	Clusters      []string               `protobuf:"bytes,6,rep,name=clusters,proto3" json:"clusters,omitempty"`
+	Since         int64                  `protobuf:"varint,7,opt,name=since,proto3" json:"since,omitempty"`
+	Until         int64                  `protobuf:"varint,8,opt,name=until,proto3" json:"until,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -813,24 +849,449 @@ func (x *OrderEventsRequest) GetClusters() []string {
 	return nil
 }
 
-// Page is a part of a lookup's answer. Nothing was found only if all three fields are empty.
+func (x *OrderEventsRequest) GetSince() int64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
+}
+
+func (x *OrderEventsRequest) GetUntil() int64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
+}
+
+// The fields are those of FillsRequest.
+type TransfersRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Account       uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
+	AccountText   string                 `protobuf:"bytes,2,opt,name=account_text,json=accountText,proto3" json:"account_text,omitempty"`
+	Limit         uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	Before        string                 `protobuf:"bytes,5,opt,name=before,proto3" json:"before,omitempty"`
+	Clusters      []string               `protobuf:"bytes,6,rep,name=clusters,proto3" json:"clusters,omitempty"`
+	Since         int64                  `protobuf:"varint,7,opt,name=since,proto3" json:"since,omitempty"`
+	Until         int64                  `protobuf:"varint,8,opt,name=until,proto3" json:"until,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TransfersRequest) Reset() {
+	*x = TransfersRequest{}
+	mi := &file_feedpb_feed_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TransfersRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TransfersRequest) ProtoMessage() {}
+
+func (x *TransfersRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_feedpb_feed_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TransfersRequest.ProtoReflect.Descriptor instead.
+func (*TransfersRequest) Descriptor() ([]byte, []int) {
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *TransfersRequest) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+func (x *TransfersRequest) GetAccountText() string {
+	if x != nil {
+		return x.AccountText
+	}
+	return ""
+}
+
+func (x *TransfersRequest) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *TransfersRequest) GetBefore() string {
+	if x != nil {
+		return x.Before
+	}
+	return ""
+}
+
+func (x *TransfersRequest) GetClusters() []string {
+	if x != nil {
+		return x.Clusters
+	}
+	return nil
+}
+
+func (x *TransfersRequest) GetSince() int64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
+}
+
+func (x *TransfersRequest) GetUntil() int64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
+}
+
+// Give account, perhaps with open or client_order_id, or give order_id alone. Each id is a number or a text.
+// The fields from instrument to until are those of FillsRequest. An order has the time of its entry.
+type OrderStatesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Account       string                 `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
+	OrderId       string                 `protobuf:"bytes,2,opt,name=order_id,json=orderId,proto3" json:"order_id,omitempty"`
+	Instrument    string                 `protobuf:"bytes,3,opt,name=instrument,proto3" json:"instrument,omitempty"`
+	Limit         uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	Before        string                 `protobuf:"bytes,5,opt,name=before,proto3" json:"before,omitempty"`
+	Clusters      []string               `protobuf:"bytes,6,rep,name=clusters,proto3" json:"clusters,omitempty"`
+	Since         int64                  `protobuf:"varint,7,opt,name=since,proto3" json:"since,omitempty"`
+	Until         int64                  `protobuf:"varint,8,opt,name=until,proto3" json:"until,omitempty"`
+	ClientOrderId string                 `protobuf:"bytes,9,opt,name=client_order_id,json=clientOrderId,proto3" json:"client_order_id,omitempty"`
+	// Only the open and the waiting orders.
+	Open          bool `protobuf:"varint,10,opt,name=open,proto3" json:"open,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OrderStatesRequest) Reset() {
+	*x = OrderStatesRequest{}
+	mi := &file_feedpb_feed_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OrderStatesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OrderStatesRequest) ProtoMessage() {}
+
+func (x *OrderStatesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_feedpb_feed_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OrderStatesRequest.ProtoReflect.Descriptor instead.
+func (*OrderStatesRequest) Descriptor() ([]byte, []int) {
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *OrderStatesRequest) GetAccount() string {
+	if x != nil {
+		return x.Account
+	}
+	return ""
+}
+
+func (x *OrderStatesRequest) GetOrderId() string {
+	if x != nil {
+		return x.OrderId
+	}
+	return ""
+}
+
+func (x *OrderStatesRequest) GetInstrument() string {
+	if x != nil {
+		return x.Instrument
+	}
+	return ""
+}
+
+func (x *OrderStatesRequest) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *OrderStatesRequest) GetBefore() string {
+	if x != nil {
+		return x.Before
+	}
+	return ""
+}
+
+func (x *OrderStatesRequest) GetClusters() []string {
+	if x != nil {
+		return x.Clusters
+	}
+	return nil
+}
+
+func (x *OrderStatesRequest) GetSince() int64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
+}
+
+func (x *OrderStatesRequest) GetUntil() int64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
+}
+
+func (x *OrderStatesRequest) GetClientOrderId() string {
+	if x != nil {
+		return x.ClientOrderId
+	}
+	return ""
+}
+
+func (x *OrderStatesRequest) GetOpen() bool {
+	if x != nil {
+		return x.Open
+	}
+	return false
+}
+
+type Questions struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// At most 64.
+	Questions     []*Question `protobuf:"bytes,1,rep,name=questions,proto3" json:"questions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Questions) Reset() {
+	*x = Questions{}
+	mi := &file_feedpb_feed_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Questions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Questions) ProtoMessage() {}
+
+func (x *Questions) ProtoReflect() protoreflect.Message {
+	mi := &file_feedpb_feed_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Questions.ProtoReflect.Descriptor instead.
+func (*Questions) Descriptor() ([]byte, []int) {
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Questions) GetQuestions() []*Question {
+	if x != nil {
+		return x.Questions
+	}
+	return nil
+}
+
+type Question struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Such as "Fills".
+	Method string `protobuf:"bytes,1,opt,name=method,proto3" json:"method,omitempty"`
+	// That method's request, encoded.
+	Request       []byte `protobuf:"bytes,2,opt,name=request,proto3" json:"request,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Question) Reset() {
+	*x = Question{}
+	mi := &file_feedpb_feed_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Question) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Question) ProtoMessage() {}
+
+func (x *Question) ProtoReflect() protoreflect.Message {
+	mi := &file_feedpb_feed_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Question.ProtoReflect.Descriptor instead.
+func (*Question) Descriptor() ([]byte, []int) {
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *Question) GetMethod() string {
+	if x != nil {
+		return x.Method
+	}
+	return ""
+}
+
+func (x *Question) GetRequest() []byte {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+type Answers struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One for each question, in their order.
+	Answers       []*Answer `protobuf:"bytes,1,rep,name=answers,proto3" json:"answers,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Answers) Reset() {
+	*x = Answers{}
+	mi := &file_feedpb_feed_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Answers) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Answers) ProtoMessage() {}
+
+func (x *Answers) ProtoReflect() protoreflect.Message {
+	mi := &file_feedpb_feed_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Answers.ProtoReflect.Descriptor instead.
+func (*Answers) Descriptor() ([]byte, []int) {
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Answers) GetAnswers() []*Answer {
+	if x != nil {
+		return x.Answers
+	}
+	return nil
+}
+
+type Answer struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Not set if the call has failed, needs the lake, or finds no room or time in the pack. Make it alone then.
+	IsGiven       bool   `protobuf:"varint,1,opt,name=is_given,json=isGiven,proto3" json:"is_given,omitempty"`
+	Response      []byte `protobuf:"bytes,2,opt,name=response,proto3" json:"response,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Answer) Reset() {
+	*x = Answer{}
+	mi := &file_feedpb_feed_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Answer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Answer) ProtoMessage() {}
+
+func (x *Answer) ProtoReflect() protoreflect.Message {
+	mi := &file_feedpb_feed_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Answer.ProtoReflect.Descriptor instead.
+func (*Answer) Descriptor() ([]byte, []int) {
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *Answer) GetIsGiven() bool {
+	if x != nil {
+		return x.IsGiven
+	}
+	return false
+}
+
+func (x *Answer) GetResponse() []byte {
+	if x != nil {
+		return x.Response
+	}
+	return nil
+}
+
+// Page is a part of a lookup's answer. Nothing was found only if all its fields are empty.
 type Page struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The newest first, by global_seq. The common feed merges its clusters by time.
 	Found []*Found `protobuf:"bytes,1,rep,name=found,proto3" json:"found,omitempty"`
 	// If set, pass it as before for the older events. A long search may end a page early, even without an event.
 	Next string `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
-	// Set if this page may lack events that only the lake has.
+	// Only a server of v0.8 sets it.
 	Trimmed []*Trimmed `protobuf:"bytes,3,rep,name=trimmed,proto3" json:"trimmed,omitempty"`
 	// If set, it tells a person what else this page may lack, and how to get that.
-	Omission      string `protobuf:"bytes,4,opt,name=omission,proto3" json:"omission,omitempty"`
+	Omission string `protobuf:"bytes,4,opt,name=omission,proto3" json:"omission,omitempty"`
+	// OrderStates gives these in place of found, the newest entry first.
+	Orders        []*OrderState `protobuf:"bytes,5,rep,name=orders,proto3" json:"orders,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_feedpb_feed_proto_msgTypes[3]
+	mi := &file_feedpb_feed_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -842,7 +1303,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[3]
+	mi := &file_feedpb_feed_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -855,7 +1316,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{3}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Page) GetFound() []*Found {
@@ -886,6 +1347,13 @@ func (x *Page) GetOmission() string {
 	return ""
 }
 
+func (x *Page) GetOrders() []*OrderState {
+	if x != nil {
+		return x.Orders
+	}
+	return nil
+}
+
 type Found struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Follow after its global_seq less one to get the rest of its transaction, with sequence and act.
@@ -895,7 +1363,7 @@ type Found struct {
 	Side Side       `protobuf:"varint,3,opt,name=side,proto3,enum=countinghouse.feed.v1.Side" json:"side,omitempty"`
 	// For a trade: the bust that has undone it, if there is one.
 	Bust *Event `protobuf:"bytes,4,opt,name=bust,proto3" json:"bust,omitempty"`
-	// The bust may mean a trimmed trade with the same id instead. Only SQL can tell.
+	// Only a server of v0.8 sets it: the bust may mean a trimmed trade with the same id instead.
 	BustIsDoubtful bool `protobuf:"varint,6,opt,name=bust_is_doubtful,json=bustIsDoubtful,proto3" json:"bust_is_doubtful,omitempty"`
 	// Only in the common feed.
 	Cluster       string `protobuf:"bytes,5,opt,name=cluster,proto3" json:"cluster,omitempty"`
@@ -905,7 +1373,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_feedpb_feed_proto_msgTypes[4]
+	mi := &file_feedpb_feed_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -917,7 +1385,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[4]
+	mi := &file_feedpb_feed_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -930,7 +1398,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{4}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Found) GetEvent() *Event {
@@ -975,7 +1443,7 @@ func (x *Found) GetCluster() string {
 	return ""
 }
 
-// Trimmed says from when on an answer is whole. SQL has the earlier events.
+// Trimmed says from when on the answer of a server of v0.8 is whole.
 type Trimmed struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// No event after this global sequence number is missing, and none after this time.
@@ -990,7 +1458,7 @@ type Trimmed struct {
 
 func (x *Trimmed) Reset() {
 	*x = Trimmed{}
-	mi := &file_feedpb_feed_proto_msgTypes[5]
+	mi := &file_feedpb_feed_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1002,7 +1470,7 @@ func (x *Trimmed) String() string {
 func (*Trimmed) ProtoMessage() {}
 
 func (x *Trimmed) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[5]
+	mi := &file_feedpb_feed_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1015,7 +1483,7 @@ func (x *Trimmed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trimmed.ProtoReflect.Descriptor instead.
 func (*Trimmed) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{5}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Trimmed) GetGlobalSeq() uint64 {
@@ -1097,7 +1565,7 @@ type OrderState struct {
 
 func (x *OrderState) Reset() {
 	*x = OrderState{}
-	mi := &file_feedpb_feed_proto_msgTypes[6]
+	mi := &file_feedpb_feed_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1109,7 +1577,7 @@ func (x *OrderState) String() string {
 func (*OrderState) ProtoMessage() {}
 
 func (x *OrderState) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[6]
+	mi := &file_feedpb_feed_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1122,7 +1590,7 @@ func (x *OrderState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrderState.ProtoReflect.Descriptor instead.
 func (*OrderState) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{6}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *OrderState) GetOrderId() string {
@@ -1333,7 +1801,7 @@ type HoldingsRequest struct {
 
 func (x *HoldingsRequest) Reset() {
 	*x = HoldingsRequest{}
-	mi := &file_feedpb_feed_proto_msgTypes[7]
+	mi := &file_feedpb_feed_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1345,7 +1813,7 @@ func (x *HoldingsRequest) String() string {
 func (*HoldingsRequest) ProtoMessage() {}
 
 func (x *HoldingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[7]
+	mi := &file_feedpb_feed_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1358,7 +1826,7 @@ func (x *HoldingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldingsRequest.ProtoReflect.Descriptor instead.
 func (*HoldingsRequest) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{7}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *HoldingsRequest) GetAccount() string {
@@ -1387,7 +1855,7 @@ type HoldingsResponse struct {
 
 func (x *HoldingsResponse) Reset() {
 	*x = HoldingsResponse{}
-	mi := &file_feedpb_feed_proto_msgTypes[8]
+	mi := &file_feedpb_feed_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1399,7 +1867,7 @@ func (x *HoldingsResponse) String() string {
 func (*HoldingsResponse) ProtoMessage() {}
 
 func (x *HoldingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[8]
+	mi := &file_feedpb_feed_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1412,7 +1880,7 @@ func (x *HoldingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldingsResponse.ProtoReflect.Descriptor instead.
 func (*HoldingsResponse) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{8}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *HoldingsResponse) GetBalances() []*HeldBalance {
@@ -1447,7 +1915,7 @@ type HeldBalance struct {
 
 func (x *HeldBalance) Reset() {
 	*x = HeldBalance{}
-	mi := &file_feedpb_feed_proto_msgTypes[9]
+	mi := &file_feedpb_feed_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1459,7 +1927,7 @@ func (x *HeldBalance) String() string {
 func (*HeldBalance) ProtoMessage() {}
 
 func (x *HeldBalance) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[9]
+	mi := &file_feedpb_feed_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1472,7 +1940,7 @@ func (x *HeldBalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldBalance.ProtoReflect.Descriptor instead.
 func (*HeldBalance) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{9}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *HeldBalance) GetAccount() string {
@@ -1537,7 +2005,7 @@ type HeldPosition struct {
 
 func (x *HeldPosition) Reset() {
 	*x = HeldPosition{}
-	mi := &file_feedpb_feed_proto_msgTypes[10]
+	mi := &file_feedpb_feed_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1549,7 +2017,7 @@ func (x *HeldPosition) String() string {
 func (*HeldPosition) ProtoMessage() {}
 
 func (x *HeldPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[10]
+	mi := &file_feedpb_feed_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1562,7 +2030,7 @@ func (x *HeldPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldPosition.ProtoReflect.Descriptor instead.
 func (*HeldPosition) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{10}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *HeldPosition) GetAccount() string {
@@ -1634,7 +2102,7 @@ type DepthRequest struct {
 
 func (x *DepthRequest) Reset() {
 	*x = DepthRequest{}
-	mi := &file_feedpb_feed_proto_msgTypes[11]
+	mi := &file_feedpb_feed_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1646,7 +2114,7 @@ func (x *DepthRequest) String() string {
 func (*DepthRequest) ProtoMessage() {}
 
 func (x *DepthRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[11]
+	mi := &file_feedpb_feed_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1659,7 +2127,7 @@ func (x *DepthRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DepthRequest.ProtoReflect.Descriptor instead.
 func (*DepthRequest) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{11}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *DepthRequest) GetInstrument() string {
@@ -1696,7 +2164,7 @@ type DepthResponse struct {
 
 func (x *DepthResponse) Reset() {
 	*x = DepthResponse{}
-	mi := &file_feedpb_feed_proto_msgTypes[12]
+	mi := &file_feedpb_feed_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1708,7 +2176,7 @@ func (x *DepthResponse) String() string {
 func (*DepthResponse) ProtoMessage() {}
 
 func (x *DepthResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[12]
+	mi := &file_feedpb_feed_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1721,7 +2189,7 @@ func (x *DepthResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DepthResponse.ProtoReflect.Descriptor instead.
 func (*DepthResponse) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{12}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DepthResponse) GetBids() []*DepthLevel {
@@ -1758,7 +2226,7 @@ type DepthLevel struct {
 
 func (x *DepthLevel) Reset() {
 	*x = DepthLevel{}
-	mi := &file_feedpb_feed_proto_msgTypes[13]
+	mi := &file_feedpb_feed_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1770,7 +2238,7 @@ func (x *DepthLevel) String() string {
 func (*DepthLevel) ProtoMessage() {}
 
 func (x *DepthLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[13]
+	mi := &file_feedpb_feed_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1783,7 +2251,7 @@ func (x *DepthLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DepthLevel.ProtoReflect.Descriptor instead.
 func (*DepthLevel) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{13}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *DepthLevel) GetPrice() string {
@@ -1824,7 +2292,7 @@ type PresentRequest struct {
 
 func (x *PresentRequest) Reset() {
 	*x = PresentRequest{}
-	mi := &file_feedpb_feed_proto_msgTypes[14]
+	mi := &file_feedpb_feed_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1836,7 +2304,7 @@ func (x *PresentRequest) String() string {
 func (*PresentRequest) ProtoMessage() {}
 
 func (x *PresentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[14]
+	mi := &file_feedpb_feed_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1849,7 +2317,7 @@ func (x *PresentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PresentRequest.ProtoReflect.Descriptor instead.
 func (*PresentRequest) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{14}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *PresentRequest) GetClusters() []string {
@@ -1878,7 +2346,7 @@ type PresentPart struct {
 
 func (x *PresentPart) Reset() {
 	*x = PresentPart{}
-	mi := &file_feedpb_feed_proto_msgTypes[15]
+	mi := &file_feedpb_feed_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1890,7 +2358,7 @@ func (x *PresentPart) String() string {
 func (*PresentPart) ProtoMessage() {}
 
 func (x *PresentPart) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[15]
+	mi := &file_feedpb_feed_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1903,7 +2371,7 @@ func (x *PresentPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PresentPart.ProtoReflect.Descriptor instead.
 func (*PresentPart) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{15}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *PresentPart) GetSequence() uint64 {
@@ -1978,7 +2446,7 @@ type FollowRequest struct {
 
 func (x *FollowRequest) Reset() {
 	*x = FollowRequest{}
-	mi := &file_feedpb_feed_proto_msgTypes[16]
+	mi := &file_feedpb_feed_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1990,7 +2458,7 @@ func (x *FollowRequest) String() string {
 func (*FollowRequest) ProtoMessage() {}
 
 func (x *FollowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[16]
+	mi := &file_feedpb_feed_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2003,7 +2471,7 @@ func (x *FollowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowRequest.ProtoReflect.Descriptor instead.
 func (*FollowRequest) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{16}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *FollowRequest) GetAfter() string {
@@ -2102,7 +2570,7 @@ type Transaction struct {
 
 func (x *Transaction) Reset() {
 	*x = Transaction{}
-	mi := &file_feedpb_feed_proto_msgTypes[17]
+	mi := &file_feedpb_feed_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2114,7 +2582,7 @@ func (x *Transaction) String() string {
 func (*Transaction) ProtoMessage() {}
 
 func (x *Transaction) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[17]
+	mi := &file_feedpb_feed_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2127,7 +2595,7 @@ func (x *Transaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transaction.ProtoReflect.Descriptor instead.
 func (*Transaction) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{17}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Transaction) GetPosition() string {
@@ -2196,7 +2664,7 @@ type Absent struct {
 
 func (x *Absent) Reset() {
 	*x = Absent{}
-	mi := &file_feedpb_feed_proto_msgTypes[18]
+	mi := &file_feedpb_feed_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2208,7 +2676,7 @@ func (x *Absent) String() string {
 func (*Absent) ProtoMessage() {}
 
 func (x *Absent) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[18]
+	mi := &file_feedpb_feed_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2221,7 +2689,7 @@ func (x *Absent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Absent.ProtoReflect.Descriptor instead.
 func (*Absent) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{18}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Absent) GetClusters() []*Absence {
@@ -2241,7 +2709,7 @@ type Absence struct {
 
 func (x *Absence) Reset() {
 	*x = Absence{}
-	mi := &file_feedpb_feed_proto_msgTypes[19]
+	mi := &file_feedpb_feed_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2253,7 +2721,7 @@ func (x *Absence) String() string {
 func (*Absence) ProtoMessage() {}
 
 func (x *Absence) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[19]
+	mi := &file_feedpb_feed_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2266,7 +2734,7 @@ func (x *Absence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Absence.ProtoReflect.Descriptor instead.
 func (*Absence) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{19}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Absence) GetCluster() string {
@@ -2293,7 +2761,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_feedpb_feed_proto_msgTypes[20]
+	mi := &file_feedpb_feed_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2305,7 +2773,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[20]
+	mi := &file_feedpb_feed_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2318,7 +2786,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{20}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Batch) GetTransactions() []*Transaction {
@@ -2346,7 +2814,7 @@ type Act struct {
 
 func (x *Act) Reset() {
 	*x = Act{}
-	mi := &file_feedpb_feed_proto_msgTypes[21]
+	mi := &file_feedpb_feed_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2358,7 +2826,7 @@ func (x *Act) String() string {
 func (*Act) ProtoMessage() {}
 
 func (x *Act) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[21]
+	mi := &file_feedpb_feed_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2371,7 +2839,7 @@ func (x *Act) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Act.ProtoReflect.Descriptor instead.
 func (*Act) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{21}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Act) GetAuthor() string {
@@ -2425,7 +2893,7 @@ type PositionError struct {
 
 func (x *PositionError) Reset() {
 	*x = PositionError{}
-	mi := &file_feedpb_feed_proto_msgTypes[22]
+	mi := &file_feedpb_feed_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2437,7 +2905,7 @@ func (x *PositionError) String() string {
 func (*PositionError) ProtoMessage() {}
 
 func (x *PositionError) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[22]
+	mi := &file_feedpb_feed_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2450,7 +2918,7 @@ func (x *PositionError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionError.ProtoReflect.Descriptor instead.
 func (*PositionError) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{22}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *PositionError) GetReason() string {
@@ -2532,7 +3000,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_feedpb_feed_proto_msgTypes[23]
+	mi := &file_feedpb_feed_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2544,7 +3012,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[23]
+	mi := &file_feedpb_feed_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2557,7 +3025,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{23}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Event) GetType() string {
@@ -2983,7 +3451,7 @@ type Trade struct {
 
 func (x *Trade) Reset() {
 	*x = Trade{}
-	mi := &file_feedpb_feed_proto_msgTypes[24]
+	mi := &file_feedpb_feed_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2995,7 +3463,7 @@ func (x *Trade) String() string {
 func (*Trade) ProtoMessage() {}
 
 func (x *Trade) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[24]
+	mi := &file_feedpb_feed_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3008,7 +3476,7 @@ func (x *Trade) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trade.ProtoReflect.Descriptor instead.
 func (*Trade) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{24}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Trade) GetTradeId() uint64 {
@@ -3207,7 +3675,7 @@ type Order struct {
 
 func (x *Order) Reset() {
 	*x = Order{}
-	mi := &file_feedpb_feed_proto_msgTypes[25]
+	mi := &file_feedpb_feed_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3219,7 +3687,7 @@ func (x *Order) String() string {
 func (*Order) ProtoMessage() {}
 
 func (x *Order) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[25]
+	mi := &file_feedpb_feed_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3232,7 +3700,7 @@ func (x *Order) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Order.ProtoReflect.Descriptor instead.
 func (*Order) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{25}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Order) GetOrderId() uint64 {
@@ -3408,7 +3876,7 @@ type Amend struct {
 
 func (x *Amend) Reset() {
 	*x = Amend{}
-	mi := &file_feedpb_feed_proto_msgTypes[26]
+	mi := &file_feedpb_feed_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3420,7 +3888,7 @@ func (x *Amend) String() string {
 func (*Amend) ProtoMessage() {}
 
 func (x *Amend) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[26]
+	mi := &file_feedpb_feed_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3433,7 +3901,7 @@ func (x *Amend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amend.ProtoReflect.Descriptor instead.
 func (*Amend) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{26}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Amend) GetOrderId() uint64 {
@@ -3579,7 +4047,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_feedpb_feed_proto_msgTypes[27]
+	mi := &file_feedpb_feed_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3591,7 +4059,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[27]
+	mi := &file_feedpb_feed_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3604,7 +4072,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{27}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Cancel) GetOrderId() uint64 {
@@ -3733,7 +4201,7 @@ type AccountUpdate struct {
 
 func (x *AccountUpdate) Reset() {
 	*x = AccountUpdate{}
-	mi := &file_feedpb_feed_proto_msgTypes[28]
+	mi := &file_feedpb_feed_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3745,7 +4213,7 @@ func (x *AccountUpdate) String() string {
 func (*AccountUpdate) ProtoMessage() {}
 
 func (x *AccountUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[28]
+	mi := &file_feedpb_feed_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3758,7 +4226,7 @@ func (x *AccountUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountUpdate.ProtoReflect.Descriptor instead.
 func (*AccountUpdate) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{28}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AccountUpdate) GetAccount() uint64 {
@@ -3877,7 +4345,7 @@ type AssetBalance struct {
 
 func (x *AssetBalance) Reset() {
 	*x = AssetBalance{}
-	mi := &file_feedpb_feed_proto_msgTypes[29]
+	mi := &file_feedpb_feed_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3889,7 +4357,7 @@ func (x *AssetBalance) String() string {
 func (*AssetBalance) ProtoMessage() {}
 
 func (x *AssetBalance) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[29]
+	mi := &file_feedpb_feed_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3902,7 +4370,7 @@ func (x *AssetBalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssetBalance.ProtoReflect.Descriptor instead.
 func (*AssetBalance) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{29}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *AssetBalance) GetAsset() string {
@@ -3941,7 +4409,7 @@ type Balance struct {
 
 func (x *Balance) Reset() {
 	*x = Balance{}
-	mi := &file_feedpb_feed_proto_msgTypes[30]
+	mi := &file_feedpb_feed_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3953,7 +4421,7 @@ func (x *Balance) String() string {
 func (*Balance) ProtoMessage() {}
 
 func (x *Balance) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[30]
+	mi := &file_feedpb_feed_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3966,7 +4434,7 @@ func (x *Balance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Balance.ProtoReflect.Descriptor instead.
 func (*Balance) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{30}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Balance) GetAccount() uint64 {
@@ -4016,7 +4484,7 @@ type AccountOpened struct {
 
 func (x *AccountOpened) Reset() {
 	*x = AccountOpened{}
-	mi := &file_feedpb_feed_proto_msgTypes[31]
+	mi := &file_feedpb_feed_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4028,7 +4496,7 @@ func (x *AccountOpened) String() string {
 func (*AccountOpened) ProtoMessage() {}
 
 func (x *AccountOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[31]
+	mi := &file_feedpb_feed_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4041,7 +4509,7 @@ func (x *AccountOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountOpened.ProtoReflect.Descriptor instead.
 func (*AccountOpened) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{31}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *AccountOpened) GetAccount() uint64 {
@@ -4091,7 +4559,7 @@ type Transfer struct {
 
 func (x *Transfer) Reset() {
 	*x = Transfer{}
-	mi := &file_feedpb_feed_proto_msgTypes[32]
+	mi := &file_feedpb_feed_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4103,7 +4571,7 @@ func (x *Transfer) String() string {
 func (*Transfer) ProtoMessage() {}
 
 func (x *Transfer) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[32]
+	mi := &file_feedpb_feed_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4116,7 +4584,7 @@ func (x *Transfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transfer.ProtoReflect.Descriptor instead.
 func (*Transfer) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{32}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Transfer) GetAccount() uint64 {
@@ -4200,7 +4668,7 @@ type Adjustment struct {
 
 func (x *Adjustment) Reset() {
 	*x = Adjustment{}
-	mi := &file_feedpb_feed_proto_msgTypes[33]
+	mi := &file_feedpb_feed_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4212,7 +4680,7 @@ func (x *Adjustment) String() string {
 func (*Adjustment) ProtoMessage() {}
 
 func (x *Adjustment) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[33]
+	mi := &file_feedpb_feed_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4225,7 +4693,7 @@ func (x *Adjustment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Adjustment.ProtoReflect.Descriptor instead.
 func (*Adjustment) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{33}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Adjustment) GetAccount() uint64 {
@@ -4327,7 +4795,7 @@ type Rejection struct {
 
 func (x *Rejection) Reset() {
 	*x = Rejection{}
-	mi := &file_feedpb_feed_proto_msgTypes[34]
+	mi := &file_feedpb_feed_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4339,7 +4807,7 @@ func (x *Rejection) String() string {
 func (*Rejection) ProtoMessage() {}
 
 func (x *Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[34]
+	mi := &file_feedpb_feed_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4352,7 +4820,7 @@ func (x *Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rejection.ProtoReflect.Descriptor instead.
 func (*Rejection) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{34}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Rejection) GetRequest() string {
@@ -4489,7 +4957,7 @@ type Other struct {
 
 func (x *Other) Reset() {
 	*x = Other{}
-	mi := &file_feedpb_feed_proto_msgTypes[35]
+	mi := &file_feedpb_feed_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4501,7 +4969,7 @@ func (x *Other) String() string {
 func (*Other) ProtoMessage() {}
 
 func (x *Other) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[35]
+	mi := &file_feedpb_feed_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4514,7 +4982,7 @@ func (x *Other) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Other.ProtoReflect.Descriptor instead.
 func (*Other) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{35}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Other) GetKind() string {
@@ -4569,7 +5037,7 @@ type Restriction struct {
 
 func (x *Restriction) Reset() {
 	*x = Restriction{}
-	mi := &file_feedpb_feed_proto_msgTypes[36]
+	mi := &file_feedpb_feed_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4581,7 +5049,7 @@ func (x *Restriction) String() string {
 func (*Restriction) ProtoMessage() {}
 
 func (x *Restriction) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[36]
+	mi := &file_feedpb_feed_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4594,7 +5062,7 @@ func (x *Restriction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restriction.ProtoReflect.Descriptor instead.
 func (*Restriction) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{36}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Restriction) GetParticipant() string {
@@ -4669,7 +5137,7 @@ type Countdown struct {
 
 func (x *Countdown) Reset() {
 	*x = Countdown{}
-	mi := &file_feedpb_feed_proto_msgTypes[37]
+	mi := &file_feedpb_feed_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4681,7 +5149,7 @@ func (x *Countdown) String() string {
 func (*Countdown) ProtoMessage() {}
 
 func (x *Countdown) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[37]
+	mi := &file_feedpb_feed_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4694,7 +5162,7 @@ func (x *Countdown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Countdown.ProtoReflect.Descriptor instead.
 func (*Countdown) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{37}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Countdown) GetAccount() uint64 {
@@ -4742,7 +5210,7 @@ type Listing struct {
 
 func (x *Listing) Reset() {
 	*x = Listing{}
-	mi := &file_feedpb_feed_proto_msgTypes[38]
+	mi := &file_feedpb_feed_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4754,7 +5222,7 @@ func (x *Listing) String() string {
 func (*Listing) ProtoMessage() {}
 
 func (x *Listing) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[38]
+	mi := &file_feedpb_feed_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4767,7 +5235,7 @@ func (x *Listing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Listing.ProtoReflect.Descriptor instead.
 func (*Listing) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{38}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Listing) GetTick() string {
@@ -4820,7 +5288,7 @@ type TradingState struct {
 
 func (x *TradingState) Reset() {
 	*x = TradingState{}
-	mi := &file_feedpb_feed_proto_msgTypes[39]
+	mi := &file_feedpb_feed_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4832,7 +5300,7 @@ func (x *TradingState) String() string {
 func (*TradingState) ProtoMessage() {}
 
 func (x *TradingState) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[39]
+	mi := &file_feedpb_feed_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4845,7 +5313,7 @@ func (x *TradingState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TradingState.ProtoReflect.Descriptor instead.
 func (*TradingState) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{39}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *TradingState) GetHalted() bool {
@@ -4899,7 +5367,7 @@ type Settlement struct {
 
 func (x *Settlement) Reset() {
 	*x = Settlement{}
-	mi := &file_feedpb_feed_proto_msgTypes[40]
+	mi := &file_feedpb_feed_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4911,7 +5379,7 @@ func (x *Settlement) String() string {
 func (*Settlement) ProtoMessage() {}
 
 func (x *Settlement) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[40]
+	mi := &file_feedpb_feed_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4924,7 +5392,7 @@ func (x *Settlement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settlement.ProtoReflect.Descriptor instead.
 func (*Settlement) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{40}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Settlement) GetDay() uint32 {
@@ -4966,7 +5434,7 @@ var File_feedpb_feed_proto protoreflect.FileDescriptor
 
 const file_feedpb_feed_proto_rawDesc = "" +
 	"\n" +
-	"\x11feedpb/feed.proto\x12\x15countinghouse.feed.v1\"\xb5\x01\n" +
+	"\x11feedpb/feed.proto\x12\x15countinghouse.feed.v1\"\xe1\x01\n" +
 	"\fFillsRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12!\n" +
 	"\faccount_text\x18\x02 \x01(\tR\vaccountText\x12\x1e\n" +
@@ -4975,7 +5443,9 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"instrument\x12\x14\n" +
 	"\x05limit\x18\x04 \x01(\rR\x05limit\x12\x16\n" +
 	"\x06before\x18\x05 \x01(\tR\x06before\x12\x1a\n" +
-	"\bclusters\x18\x06 \x03(\tR\bclusters\"\xb3\x01\n" +
+	"\bclusters\x18\x06 \x03(\tR\bclusters\x12\x14\n" +
+	"\x05since\x18\a \x01(\x03R\x05since\x12\x14\n" +
+	"\x05until\x18\b \x01(\x03R\x05until\"\xdf\x01\n" +
 	"\rTradesRequest\x12\x19\n" +
 	"\btrade_id\x18\x01 \x01(\x04R\atradeId\x12\x1d\n" +
 	"\n" +
@@ -4985,7 +5455,9 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"instrument\x12\x14\n" +
 	"\x05limit\x18\x04 \x01(\rR\x05limit\x12\x16\n" +
 	"\x06before\x18\x05 \x01(\tR\x06before\x12\x1a\n" +
-	"\bclusters\x18\x06 \x03(\tR\bclusters\"\xb8\x01\n" +
+	"\bclusters\x18\x06 \x03(\tR\bclusters\x12\x14\n" +
+	"\x05since\x18\a \x01(\x03R\x05since\x12\x14\n" +
+	"\x05until\x18\b \x01(\x03R\x05until\"\xe4\x01\n" +
 	"\x12OrderEventsRequest\x12\x19\n" +
 	"\border_id\x18\x01 \x01(\x04R\aorderId\x12\x1d\n" +
 	"\n" +
@@ -4995,12 +5467,47 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"instrument\x12\x14\n" +
 	"\x05limit\x18\x04 \x01(\rR\x05limit\x12\x16\n" +
 	"\x06before\x18\x05 \x01(\tR\x06before\x12\x1a\n" +
-	"\bclusters\x18\x06 \x03(\tR\bclusters\"\xa4\x01\n" +
+	"\bclusters\x18\x06 \x03(\tR\bclusters\x12\x14\n" +
+	"\x05since\x18\a \x01(\x03R\x05since\x12\x14\n" +
+	"\x05until\x18\b \x01(\x03R\x05until\"\xc5\x01\n" +
+	"\x10TransfersRequest\x12\x18\n" +
+	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12!\n" +
+	"\faccount_text\x18\x02 \x01(\tR\vaccountText\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\rR\x05limit\x12\x16\n" +
+	"\x06before\x18\x05 \x01(\tR\x06before\x12\x1a\n" +
+	"\bclusters\x18\x06 \x03(\tR\bclusters\x12\x14\n" +
+	"\x05since\x18\a \x01(\x03R\x05since\x12\x14\n" +
+	"\x05until\x18\b \x01(\x03R\x05until\"\x9b\x02\n" +
+	"\x12OrderStatesRequest\x12\x18\n" +
+	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x19\n" +
+	"\border_id\x18\x02 \x01(\tR\aorderId\x12\x1e\n" +
+	"\n" +
+	"instrument\x18\x03 \x01(\tR\n" +
+	"instrument\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\rR\x05limit\x12\x16\n" +
+	"\x06before\x18\x05 \x01(\tR\x06before\x12\x1a\n" +
+	"\bclusters\x18\x06 \x03(\tR\bclusters\x12\x14\n" +
+	"\x05since\x18\a \x01(\x03R\x05since\x12\x14\n" +
+	"\x05until\x18\b \x01(\x03R\x05until\x12&\n" +
+	"\x0fclient_order_id\x18\t \x01(\tR\rclientOrderId\x12\x12\n" +
+	"\x04open\x18\n" +
+	" \x01(\bR\x04open\"J\n" +
+	"\tQuestions\x12=\n" +
+	"\tquestions\x18\x01 \x03(\v2\x1f.countinghouse.feed.v1.QuestionR\tquestions\"<\n" +
+	"\bQuestion\x12\x16\n" +
+	"\x06method\x18\x01 \x01(\tR\x06method\x12\x18\n" +
+	"\arequest\x18\x02 \x01(\fR\arequest\"B\n" +
+	"\aAnswers\x127\n" +
+	"\aanswers\x18\x01 \x03(\v2\x1d.countinghouse.feed.v1.AnswerR\aanswers\"?\n" +
+	"\x06Answer\x12\x19\n" +
+	"\bis_given\x18\x01 \x01(\bR\aisGiven\x12\x1a\n" +
+	"\bresponse\x18\x02 \x01(\fR\bresponse\"\xdf\x01\n" +
 	"\x04Page\x122\n" +
 	"\x05found\x18\x01 \x03(\v2\x1c.countinghouse.feed.v1.FoundR\x05found\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\tR\x04next\x128\n" +
 	"\atrimmed\x18\x03 \x03(\v2\x1e.countinghouse.feed.v1.TrimmedR\atrimmed\x12\x1a\n" +
-	"\bomission\x18\x04 \x01(\tR\bomission\"\xd7\x02\n" +
+	"\bomission\x18\x04 \x01(\tR\bomission\x129\n" +
+	"\x06orders\x18\x05 \x03(\v2!.countinghouse.feed.v1.OrderStateR\x06orders\"\xd7\x02\n" +
 	"\x05Found\x122\n" +
 	"\x05event\x18\x01 \x01(\v2\x1c.countinghouse.feed.v1.EventR\x05event\x125\n" +
 	"\x04role\x18\x02 \x01(\x0e2!.countinghouse.feed.v1.Found.RoleR\x04role\x12/\n" +
@@ -5478,11 +5985,14 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"\x14TRADING_CLOSING_ONLY\x10\x02\x12\x13\n" +
 	"\x0fTRADING_STOPPED\x10\x032\\\n" +
 	"\x04Feed\x12T\n" +
-	"\x06Follow\x12$.countinghouse.feed.v1.FollowRequest\x1a\".countinghouse.feed.v1.Transaction0\x012\x81\x04\n" +
+	"\x06Follow\x12$.countinghouse.feed.v1.FollowRequest\x1a\".countinghouse.feed.v1.Transaction0\x012\xf4\x05\n" +
 	"\aLookups\x12I\n" +
 	"\x05Fills\x12#.countinghouse.feed.v1.FillsRequest\x1a\x1b.countinghouse.feed.v1.Page\x12K\n" +
 	"\x06Trades\x12$.countinghouse.feed.v1.TradesRequest\x1a\x1b.countinghouse.feed.v1.Page\x12U\n" +
-	"\vOrderEvents\x12).countinghouse.feed.v1.OrderEventsRequest\x1a\x1b.countinghouse.feed.v1.Page\x12[\n" +
+	"\vOrderEvents\x12).countinghouse.feed.v1.OrderEventsRequest\x1a\x1b.countinghouse.feed.v1.Page\x12Q\n" +
+	"\tTransfers\x12'.countinghouse.feed.v1.TransfersRequest\x1a\x1b.countinghouse.feed.v1.Page\x12U\n" +
+	"\vOrderStates\x12).countinghouse.feed.v1.OrderStatesRequest\x1a\x1b.countinghouse.feed.v1.Page\x12G\n" +
+	"\x03Ask\x12 .countinghouse.feed.v1.Questions\x1a\x1e.countinghouse.feed.v1.Answers\x12[\n" +
 	"\bHoldings\x12&.countinghouse.feed.v1.HoldingsRequest\x1a'.countinghouse.feed.v1.HoldingsResponse\x12R\n" +
 	"\x05Depth\x12#.countinghouse.feed.v1.DepthRequest\x1a$.countinghouse.feed.v1.DepthResponse\x12V\n" +
 	"\aPresent\x12%.countinghouse.feed.v1.PresentRequest\x1a\".countinghouse.feed.v1.PresentPart0\x01B/Z-github.com/countinghouse/countinghouse/feedpbb\x06proto3"
@@ -5500,7 +6010,7 @@ func file_feedpb_feed_proto_rawDescGZIP() []byte {
 }
 
 var file_feedpb_feed_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_feedpb_feed_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
+var file_feedpb_feed_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
 var file_feedpb_feed_proto_goTypes = []any{
 	(Side)(0),                  // 0: countinghouse.feed.v1.Side
 	(Offset)(0),                // 1: countinghouse.feed.v1.Offset
@@ -5514,134 +6024,149 @@ var file_feedpb_feed_proto_goTypes = []any{
 	(*FillsRequest)(nil),       // 9: countinghouse.feed.v1.FillsRequest
 	(*TradesRequest)(nil),      // 10: countinghouse.feed.v1.TradesRequest
 	(*OrderEventsRequest)(nil), // 11: countinghouse.feed.v1.OrderEventsRequest
-	(*Page)(nil),               // 12: countinghouse.feed.v1.Page
-	(*Found)(nil),              // 13: countinghouse.feed.v1.Found
-	(*Trimmed)(nil),            // 14: countinghouse.feed.v1.Trimmed
-	(*OrderState)(nil),         // 15: countinghouse.feed.v1.OrderState
-	(*HoldingsRequest)(nil),    // 16: countinghouse.feed.v1.HoldingsRequest
-	(*HoldingsResponse)(nil),   // 17: countinghouse.feed.v1.HoldingsResponse
-	(*HeldBalance)(nil),        // 18: countinghouse.feed.v1.HeldBalance
-	(*HeldPosition)(nil),       // 19: countinghouse.feed.v1.HeldPosition
-	(*DepthRequest)(nil),       // 20: countinghouse.feed.v1.DepthRequest
-	(*DepthResponse)(nil),      // 21: countinghouse.feed.v1.DepthResponse
-	(*DepthLevel)(nil),         // 22: countinghouse.feed.v1.DepthLevel
-	(*PresentRequest)(nil),     // 23: countinghouse.feed.v1.PresentRequest
-	(*PresentPart)(nil),        // 24: countinghouse.feed.v1.PresentPart
-	(*FollowRequest)(nil),      // 25: countinghouse.feed.v1.FollowRequest
-	(*Transaction)(nil),        // 26: countinghouse.feed.v1.Transaction
-	(*Absent)(nil),             // 27: countinghouse.feed.v1.Absent
-	(*Absence)(nil),            // 28: countinghouse.feed.v1.Absence
-	(*Batch)(nil),              // 29: countinghouse.feed.v1.Batch
-	(*Act)(nil),                // 30: countinghouse.feed.v1.Act
-	(*PositionError)(nil),      // 31: countinghouse.feed.v1.PositionError
-	(*Event)(nil),              // 32: countinghouse.feed.v1.Event
-	(*Trade)(nil),              // 33: countinghouse.feed.v1.Trade
-	(*Order)(nil),              // 34: countinghouse.feed.v1.Order
-	(*Amend)(nil),              // 35: countinghouse.feed.v1.Amend
-	(*Cancel)(nil),             // 36: countinghouse.feed.v1.Cancel
-	(*AccountUpdate)(nil),      // 37: countinghouse.feed.v1.AccountUpdate
-	(*AssetBalance)(nil),       // 38: countinghouse.feed.v1.AssetBalance
-	(*Balance)(nil),            // 39: countinghouse.feed.v1.Balance
-	(*AccountOpened)(nil),      // 40: countinghouse.feed.v1.AccountOpened
-	(*Transfer)(nil),           // 41: countinghouse.feed.v1.Transfer
-	(*Adjustment)(nil),         // 42: countinghouse.feed.v1.Adjustment
-	(*Rejection)(nil),          // 43: countinghouse.feed.v1.Rejection
-	(*Other)(nil),              // 44: countinghouse.feed.v1.Other
-	(*Restriction)(nil),        // 45: countinghouse.feed.v1.Restriction
-	(*Countdown)(nil),          // 46: countinghouse.feed.v1.Countdown
-	(*Listing)(nil),            // 47: countinghouse.feed.v1.Listing
-	(*TradingState)(nil),       // 48: countinghouse.feed.v1.TradingState
-	(*Settlement)(nil),         // 49: countinghouse.feed.v1.Settlement
-	nil,                        // 50: countinghouse.feed.v1.OrderState.FieldsEntry
-	nil,                        // 51: countinghouse.feed.v1.Event.FieldsEntry
+	(*TransfersRequest)(nil),   // 12: countinghouse.feed.v1.TransfersRequest
+	(*OrderStatesRequest)(nil), // 13: countinghouse.feed.v1.OrderStatesRequest
+	(*Questions)(nil),          // 14: countinghouse.feed.v1.Questions
+	(*Question)(nil),           // 15: countinghouse.feed.v1.Question
+	(*Answers)(nil),            // 16: countinghouse.feed.v1.Answers
+	(*Answer)(nil),             // 17: countinghouse.feed.v1.Answer
+	(*Page)(nil),               // 18: countinghouse.feed.v1.Page
+	(*Found)(nil),              // 19: countinghouse.feed.v1.Found
+	(*Trimmed)(nil),            // 20: countinghouse.feed.v1.Trimmed
+	(*OrderState)(nil),         // 21: countinghouse.feed.v1.OrderState
+	(*HoldingsRequest)(nil),    // 22: countinghouse.feed.v1.HoldingsRequest
+	(*HoldingsResponse)(nil),   // 23: countinghouse.feed.v1.HoldingsResponse
+	(*HeldBalance)(nil),        // 24: countinghouse.feed.v1.HeldBalance
+	(*HeldPosition)(nil),       // 25: countinghouse.feed.v1.HeldPosition
+	(*DepthRequest)(nil),       // 26: countinghouse.feed.v1.DepthRequest
+	(*DepthResponse)(nil),      // 27: countinghouse.feed.v1.DepthResponse
+	(*DepthLevel)(nil),         // 28: countinghouse.feed.v1.DepthLevel
+	(*PresentRequest)(nil),     // 29: countinghouse.feed.v1.PresentRequest
+	(*PresentPart)(nil),        // 30: countinghouse.feed.v1.PresentPart
+	(*FollowRequest)(nil),      // 31: countinghouse.feed.v1.FollowRequest
+	(*Transaction)(nil),        // 32: countinghouse.feed.v1.Transaction
+	(*Absent)(nil),             // 33: countinghouse.feed.v1.Absent
+	(*Absence)(nil),            // 34: countinghouse.feed.v1.Absence
+	(*Batch)(nil),              // 35: countinghouse.feed.v1.Batch
+	(*Act)(nil),                // 36: countinghouse.feed.v1.Act
+	(*PositionError)(nil),      // 37: countinghouse.feed.v1.PositionError
+	(*Event)(nil),              // 38: countinghouse.feed.v1.Event
+	(*Trade)(nil),              // 39: countinghouse.feed.v1.Trade
+	(*Order)(nil),              // 40: countinghouse.feed.v1.Order
+	(*Amend)(nil),              // 41: countinghouse.feed.v1.Amend
+	(*Cancel)(nil),             // 42: countinghouse.feed.v1.Cancel
+	(*AccountUpdate)(nil),      // 43: countinghouse.feed.v1.AccountUpdate
+	(*AssetBalance)(nil),       // 44: countinghouse.feed.v1.AssetBalance
+	(*Balance)(nil),            // 45: countinghouse.feed.v1.Balance
+	(*AccountOpened)(nil),      // 46: countinghouse.feed.v1.AccountOpened
+	(*Transfer)(nil),           // 47: countinghouse.feed.v1.Transfer
+	(*Adjustment)(nil),         // 48: countinghouse.feed.v1.Adjustment
+	(*Rejection)(nil),          // 49: countinghouse.feed.v1.Rejection
+	(*Other)(nil),              // 50: countinghouse.feed.v1.Other
+	(*Restriction)(nil),        // 51: countinghouse.feed.v1.Restriction
+	(*Countdown)(nil),          // 52: countinghouse.feed.v1.Countdown
+	(*Listing)(nil),            // 53: countinghouse.feed.v1.Listing
+	(*TradingState)(nil),       // 54: countinghouse.feed.v1.TradingState
+	(*Settlement)(nil),         // 55: countinghouse.feed.v1.Settlement
+	nil,                        // 56: countinghouse.feed.v1.OrderState.FieldsEntry
+	nil,                        // 57: countinghouse.feed.v1.Event.FieldsEntry
 }
 var file_feedpb_feed_proto_depIdxs = []int32{
-	13, // 0: countinghouse.feed.v1.Page.found:type_name -> countinghouse.feed.v1.Found
-	14, // 1: countinghouse.feed.v1.Page.trimmed:type_name -> countinghouse.feed.v1.Trimmed
-	32, // 2: countinghouse.feed.v1.Found.event:type_name -> countinghouse.feed.v1.Event
-	8,  // 3: countinghouse.feed.v1.Found.role:type_name -> countinghouse.feed.v1.Found.Role
-	0,  // 4: countinghouse.feed.v1.Found.side:type_name -> countinghouse.feed.v1.Side
-	32, // 5: countinghouse.feed.v1.Found.bust:type_name -> countinghouse.feed.v1.Event
-	0,  // 6: countinghouse.feed.v1.OrderState.side:type_name -> countinghouse.feed.v1.Side
-	2,  // 7: countinghouse.feed.v1.OrderState.kind:type_name -> countinghouse.feed.v1.Kind
-	3,  // 8: countinghouse.feed.v1.OrderState.time_in_force:type_name -> countinghouse.feed.v1.TimeInForce
-	1,  // 9: countinghouse.feed.v1.OrderState.offset:type_name -> countinghouse.feed.v1.Offset
-	4,  // 10: countinghouse.feed.v1.OrderState.trigger:type_name -> countinghouse.feed.v1.Trigger
-	50, // 11: countinghouse.feed.v1.OrderState.fields:type_name -> countinghouse.feed.v1.OrderState.FieldsEntry
-	18, // 12: countinghouse.feed.v1.HoldingsResponse.balances:type_name -> countinghouse.feed.v1.HeldBalance
-	19, // 13: countinghouse.feed.v1.HoldingsResponse.positions:type_name -> countinghouse.feed.v1.HeldPosition
-	22, // 14: countinghouse.feed.v1.DepthResponse.bids:type_name -> countinghouse.feed.v1.DepthLevel
-	22, // 15: countinghouse.feed.v1.DepthResponse.asks:type_name -> countinghouse.feed.v1.DepthLevel
-	15, // 16: countinghouse.feed.v1.PresentPart.orders:type_name -> countinghouse.feed.v1.OrderState
-	18, // 17: countinghouse.feed.v1.PresentPart.balances:type_name -> countinghouse.feed.v1.HeldBalance
-	19, // 18: countinghouse.feed.v1.PresentPart.positions:type_name -> countinghouse.feed.v1.HeldPosition
-	32, // 19: countinghouse.feed.v1.Transaction.events:type_name -> countinghouse.feed.v1.Event
-	30, // 20: countinghouse.feed.v1.Transaction.act:type_name -> countinghouse.feed.v1.Act
-	29, // 21: countinghouse.feed.v1.Transaction.batch:type_name -> countinghouse.feed.v1.Batch
-	27, // 22: countinghouse.feed.v1.Transaction.absent:type_name -> countinghouse.feed.v1.Absent
-	28, // 23: countinghouse.feed.v1.Absent.clusters:type_name -> countinghouse.feed.v1.Absence
-	26, // 24: countinghouse.feed.v1.Batch.transactions:type_name -> countinghouse.feed.v1.Transaction
-	33, // 25: countinghouse.feed.v1.Event.trade:type_name -> countinghouse.feed.v1.Trade
-	34, // 26: countinghouse.feed.v1.Event.order:type_name -> countinghouse.feed.v1.Order
-	34, // 27: countinghouse.feed.v1.Event.trigger:type_name -> countinghouse.feed.v1.Order
-	35, // 28: countinghouse.feed.v1.Event.amend:type_name -> countinghouse.feed.v1.Amend
-	36, // 29: countinghouse.feed.v1.Event.cancel:type_name -> countinghouse.feed.v1.Cancel
-	37, // 30: countinghouse.feed.v1.Event.account_update:type_name -> countinghouse.feed.v1.AccountUpdate
-	40, // 31: countinghouse.feed.v1.Event.account_opened:type_name -> countinghouse.feed.v1.AccountOpened
-	41, // 32: countinghouse.feed.v1.Event.deposit:type_name -> countinghouse.feed.v1.Transfer
-	41, // 33: countinghouse.feed.v1.Event.withdrawal:type_name -> countinghouse.feed.v1.Transfer
-	45, // 34: countinghouse.feed.v1.Event.restriction:type_name -> countinghouse.feed.v1.Restriction
-	47, // 35: countinghouse.feed.v1.Event.listing:type_name -> countinghouse.feed.v1.Listing
-	48, // 36: countinghouse.feed.v1.Event.trading_state:type_name -> countinghouse.feed.v1.TradingState
-	49, // 37: countinghouse.feed.v1.Event.settlement:type_name -> countinghouse.feed.v1.Settlement
-	46, // 38: countinghouse.feed.v1.Event.countdown:type_name -> countinghouse.feed.v1.Countdown
-	33, // 39: countinghouse.feed.v1.Event.bust:type_name -> countinghouse.feed.v1.Trade
-	42, // 40: countinghouse.feed.v1.Event.adjustment:type_name -> countinghouse.feed.v1.Adjustment
-	43, // 41: countinghouse.feed.v1.Event.rejection:type_name -> countinghouse.feed.v1.Rejection
-	30, // 42: countinghouse.feed.v1.Event.act:type_name -> countinghouse.feed.v1.Act
-	39, // 43: countinghouse.feed.v1.Event.balance:type_name -> countinghouse.feed.v1.Balance
-	44, // 44: countinghouse.feed.v1.Event.other:type_name -> countinghouse.feed.v1.Other
-	51, // 45: countinghouse.feed.v1.Event.fields:type_name -> countinghouse.feed.v1.Event.FieldsEntry
-	0,  // 46: countinghouse.feed.v1.Trade.taker_side:type_name -> countinghouse.feed.v1.Side
-	1,  // 47: countinghouse.feed.v1.Trade.maker_offset:type_name -> countinghouse.feed.v1.Offset
-	1,  // 48: countinghouse.feed.v1.Trade.taker_offset:type_name -> countinghouse.feed.v1.Offset
-	0,  // 49: countinghouse.feed.v1.Order.side:type_name -> countinghouse.feed.v1.Side
-	1,  // 50: countinghouse.feed.v1.Order.offset:type_name -> countinghouse.feed.v1.Offset
-	2,  // 51: countinghouse.feed.v1.Order.kind:type_name -> countinghouse.feed.v1.Kind
-	3,  // 52: countinghouse.feed.v1.Order.time_in_force:type_name -> countinghouse.feed.v1.TimeInForce
-	4,  // 53: countinghouse.feed.v1.Order.trigger:type_name -> countinghouse.feed.v1.Trigger
-	0,  // 54: countinghouse.feed.v1.Amend.side:type_name -> countinghouse.feed.v1.Side
-	1,  // 55: countinghouse.feed.v1.Amend.offset:type_name -> countinghouse.feed.v1.Offset
-	0,  // 56: countinghouse.feed.v1.Cancel.side:type_name -> countinghouse.feed.v1.Side
-	1,  // 57: countinghouse.feed.v1.Cancel.offset:type_name -> countinghouse.feed.v1.Offset
-	5,  // 58: countinghouse.feed.v1.Cancel.reason:type_name -> countinghouse.feed.v1.CancelReason
-	38, // 59: countinghouse.feed.v1.AccountUpdate.assets:type_name -> countinghouse.feed.v1.AssetBalance
-	0,  // 60: countinghouse.feed.v1.Rejection.side:type_name -> countinghouse.feed.v1.Side
-	1,  // 61: countinghouse.feed.v1.Rejection.offset:type_name -> countinghouse.feed.v1.Offset
-	2,  // 62: countinghouse.feed.v1.Rejection.kind:type_name -> countinghouse.feed.v1.Kind
-	3,  // 63: countinghouse.feed.v1.Rejection.time_in_force:type_name -> countinghouse.feed.v1.TimeInForce
-	7,  // 64: countinghouse.feed.v1.Restriction.own:type_name -> countinghouse.feed.v1.Trading
-	7,  // 65: countinghouse.feed.v1.Restriction.operator:type_name -> countinghouse.feed.v1.Trading
-	6,  // 66: countinghouse.feed.v1.TradingState.phase:type_name -> countinghouse.feed.v1.Phase
-	25, // 67: countinghouse.feed.v1.Feed.Follow:input_type -> countinghouse.feed.v1.FollowRequest
-	9,  // 68: countinghouse.feed.v1.Lookups.Fills:input_type -> countinghouse.feed.v1.FillsRequest
-	10, // 69: countinghouse.feed.v1.Lookups.Trades:input_type -> countinghouse.feed.v1.TradesRequest
-	11, // 70: countinghouse.feed.v1.Lookups.OrderEvents:input_type -> countinghouse.feed.v1.OrderEventsRequest
-	16, // 71: countinghouse.feed.v1.Lookups.Holdings:input_type -> countinghouse.feed.v1.HoldingsRequest
-	20, // 72: countinghouse.feed.v1.Lookups.Depth:input_type -> countinghouse.feed.v1.DepthRequest
-	23, // 73: countinghouse.feed.v1.Lookups.Present:input_type -> countinghouse.feed.v1.PresentRequest
-	26, // 74: countinghouse.feed.v1.Feed.Follow:output_type -> countinghouse.feed.v1.Transaction
-	12, // 75: countinghouse.feed.v1.Lookups.Fills:output_type -> countinghouse.feed.v1.Page
-	12, // 76: countinghouse.feed.v1.Lookups.Trades:output_type -> countinghouse.feed.v1.Page
-	12, // 77: countinghouse.feed.v1.Lookups.OrderEvents:output_type -> countinghouse.feed.v1.Page
-	17, // 78: countinghouse.feed.v1.Lookups.Holdings:output_type -> countinghouse.feed.v1.HoldingsResponse
-	21, // 79: countinghouse.feed.v1.Lookups.Depth:output_type -> countinghouse.feed.v1.DepthResponse
-	24, // 80: countinghouse.feed.v1.Lookups.Present:output_type -> countinghouse.feed.v1.PresentPart
-	74, // [74:81] is the sub-list for method output_type
-	67, // [67:74] is the sub-list for method input_type
-	67, // [67:67] is the sub-list for extension type_name
-	67, // [67:67] is the sub-list for extension extendee
-	0,  // [0:67] is the sub-list for field type_name
+	15, // 0: countinghouse.feed.v1.Questions.questions:type_name -> countinghouse.feed.v1.Question
+	17, // 1: countinghouse.feed.v1.Answers.answers:type_name -> countinghouse.feed.v1.Answer
+	19, // 2: countinghouse.feed.v1.Page.found:type_name -> countinghouse.feed.v1.Found
+	20, // 3: countinghouse.feed.v1.Page.trimmed:type_name -> countinghouse.feed.v1.Trimmed
+	21, // 4: countinghouse.feed.v1.Page.orders:type_name -> countinghouse.feed.v1.OrderState
+	38, // 5: countinghouse.feed.v1.Found.event:type_name -> countinghouse.feed.v1.Event
+	8,  // 6: countinghouse.feed.v1.Found.role:type_name -> countinghouse.feed.v1.Found.Role
+	0,  // 7: countinghouse.feed.v1.Found.side:type_name -> countinghouse.feed.v1.Side
+	38, // 8: countinghouse.feed.v1.Found.bust:type_name -> countinghouse.feed.v1.Event
+	0,  // 9: countinghouse.feed.v1.OrderState.side:type_name -> countinghouse.feed.v1.Side
+	2,  // 10: countinghouse.feed.v1.OrderState.kind:type_name -> countinghouse.feed.v1.Kind
+	3,  // 11: countinghouse.feed.v1.OrderState.time_in_force:type_name -> countinghouse.feed.v1.TimeInForce
+	1,  // 12: countinghouse.feed.v1.OrderState.offset:type_name -> countinghouse.feed.v1.Offset
+	4,  // 13: countinghouse.feed.v1.OrderState.trigger:type_name -> countinghouse.feed.v1.Trigger
+	56, // 14: countinghouse.feed.v1.OrderState.fields:type_name -> countinghouse.feed.v1.OrderState.FieldsEntry
+	24, // 15: countinghouse.feed.v1.HoldingsResponse.balances:type_name -> countinghouse.feed.v1.HeldBalance
+	25, // 16: countinghouse.feed.v1.HoldingsResponse.positions:type_name -> countinghouse.feed.v1.HeldPosition
+	28, // 17: countinghouse.feed.v1.DepthResponse.bids:type_name -> countinghouse.feed.v1.DepthLevel
+	28, // 18: countinghouse.feed.v1.DepthResponse.asks:type_name -> countinghouse.feed.v1.DepthLevel
+	21, // 19: countinghouse.feed.v1.PresentPart.orders:type_name -> countinghouse.feed.v1.OrderState
+	24, // 20: countinghouse.feed.v1.PresentPart.balances:type_name -> countinghouse.feed.v1.HeldBalance
+	25, // 21: countinghouse.feed.v1.PresentPart.positions:type_name -> countinghouse.feed.v1.HeldPosition
+	38, // 22: countinghouse.feed.v1.Transaction.events:type_name -> countinghouse.feed.v1.Event
+	36, // 23: countinghouse.feed.v1.Transaction.act:type_name -> countinghouse.feed.v1.Act
+	35, // 24: countinghouse.feed.v1.Transaction.batch:type_name -> countinghouse.feed.v1.Batch
+	33, // 25: countinghouse.feed.v1.Transaction.absent:type_name -> countinghouse.feed.v1.Absent
+	34, // 26: countinghouse.feed.v1.Absent.clusters:type_name -> countinghouse.feed.v1.Absence
+	32, // 27: countinghouse.feed.v1.Batch.transactions:type_name -> countinghouse.feed.v1.Transaction
+	39, // 28: countinghouse.feed.v1.Event.trade:type_name -> countinghouse.feed.v1.Trade
+	40, // 29: countinghouse.feed.v1.Event.order:type_name -> countinghouse.feed.v1.Order
+	40, // 30: countinghouse.feed.v1.Event.trigger:type_name -> countinghouse.feed.v1.Order
+	41, // 31: countinghouse.feed.v1.Event.amend:type_name -> countinghouse.feed.v1.Amend
+	42, // 32: countinghouse.feed.v1.Event.cancel:type_name -> countinghouse.feed.v1.Cancel
+	43, // 33: countinghouse.feed.v1.Event.account_update:type_name -> countinghouse.feed.v1.AccountUpdate
+	46, // 34: countinghouse.feed.v1.Event.account_opened:type_name -> countinghouse.feed.v1.AccountOpened
+	47, // 35: countinghouse.feed.v1.Event.deposit:type_name -> countinghouse.feed.v1.Transfer
+	47, // 36: countinghouse.feed.v1.Event.withdrawal:type_name -> countinghouse.feed.v1.Transfer
+	51, // 37: countinghouse.feed.v1.Event.restriction:type_name -> countinghouse.feed.v1.Restriction
+	53, // 38: countinghouse.feed.v1.Event.listing:type_name -> countinghouse.feed.v1.Listing
+	54, // 39: countinghouse.feed.v1.Event.trading_state:type_name -> countinghouse.feed.v1.TradingState
+	55, // 40: countinghouse.feed.v1.Event.settlement:type_name -> countinghouse.feed.v1.Settlement
+	52, // 41: countinghouse.feed.v1.Event.countdown:type_name -> countinghouse.feed.v1.Countdown
+	39, // 42: countinghouse.feed.v1.Event.bust:type_name -> countinghouse.feed.v1.Trade
+	48, // 43: countinghouse.feed.v1.Event.adjustment:type_name -> countinghouse.feed.v1.Adjustment
+	49, // 44: countinghouse.feed.v1.Event.rejection:type_name -> countinghouse.feed.v1.Rejection
+	36, // 45: countinghouse.feed.v1.Event.act:type_name -> countinghouse.feed.v1.Act
+	45, // 46: countinghouse.feed.v1.Event.balance:type_name -> countinghouse.feed.v1.Balance
+	50, // 47: countinghouse.feed.v1.Event.other:type_name -> countinghouse.feed.v1.Other
+	57, // 48: countinghouse.feed.v1.Event.fields:type_name -> countinghouse.feed.v1.Event.FieldsEntry
+	0,  // 49: countinghouse.feed.v1.Trade.taker_side:type_name -> countinghouse.feed.v1.Side
+	1,  // 50: countinghouse.feed.v1.Trade.maker_offset:type_name -> countinghouse.feed.v1.Offset
+	1,  // 51: countinghouse.feed.v1.Trade.taker_offset:type_name -> countinghouse.feed.v1.Offset
+	0,  // 52: countinghouse.feed.v1.Order.side:type_name -> countinghouse.feed.v1.Side
+	1,  // 53: countinghouse.feed.v1.Order.offset:type_name -> countinghouse.feed.v1.Offset
+	2,  // 54: countinghouse.feed.v1.Order.kind:type_name -> countinghouse.feed.v1.Kind
+	3,  // 55: countinghouse.feed.v1.Order.time_in_force:type_name -> countinghouse.feed.v1.TimeInForce
+	4,  // 56: countinghouse.feed.v1.Order.trigger:type_name -> countinghouse.feed.v1.Trigger
+	0,  // 57: countinghouse.feed.v1.Amend.side:type_name -> countinghouse.feed.v1.Side
+	1,  // 58: countinghouse.feed.v1.Amend.offset:type_name -> countinghouse.feed.v1.Offset
+	0,  // 59: countinghouse.feed.v1.Cancel.side:type_name -> countinghouse.feed.v1.Side
+	1,  // 60: countinghouse.feed.v1.Cancel.offset:type_name -> countinghouse.feed.v1.Offset
+	5,  // 61: countinghouse.feed.v1.Cancel.reason:type_name -> countinghouse.feed.v1.CancelReason
+	44, // 62: countinghouse.feed.v1.AccountUpdate.assets:type_name -> countinghouse.feed.v1.AssetBalance
+	0,  // 63: countinghouse.feed.v1.Rejection.side:type_name -> countinghouse.feed.v1.Side
+	1,  // 64: countinghouse.feed.v1.Rejection.offset:type_name -> countinghouse.feed.v1.Offset
+	2,  // 65: countinghouse.feed.v1.Rejection.kind:type_name -> countinghouse.feed.v1.Kind
+	3,  // 66: countinghouse.feed.v1.Rejection.time_in_force:type_name -> countinghouse.feed.v1.TimeInForce
+	7,  // 67: countinghouse.feed.v1.Restriction.own:type_name -> countinghouse.feed.v1.Trading
+	7,  // 68: countinghouse.feed.v1.Restriction.operator:type_name -> countinghouse.feed.v1.Trading
+	6,  // 69: countinghouse.feed.v1.TradingState.phase:type_name -> countinghouse.feed.v1.Phase
+	31, // 70: countinghouse.feed.v1.Feed.Follow:input_type -> countinghouse.feed.v1.FollowRequest
+	9,  // 71: countinghouse.feed.v1.Lookups.Fills:input_type -> countinghouse.feed.v1.FillsRequest
+	10, // 72: countinghouse.feed.v1.Lookups.Trades:input_type -> countinghouse.feed.v1.TradesRequest
+	11, // 73: countinghouse.feed.v1.Lookups.OrderEvents:input_type -> countinghouse.feed.v1.OrderEventsRequest
+	12, // 74: countinghouse.feed.v1.Lookups.Transfers:input_type -> countinghouse.feed.v1.TransfersRequest
+	13, // 75: countinghouse.feed.v1.Lookups.OrderStates:input_type -> countinghouse.feed.v1.OrderStatesRequest
+	14, // 76: countinghouse.feed.v1.Lookups.Ask:input_type -> countinghouse.feed.v1.Questions
+	22, // 77: countinghouse.feed.v1.Lookups.Holdings:input_type -> countinghouse.feed.v1.HoldingsRequest
+	26, // 78: countinghouse.feed.v1.Lookups.Depth:input_type -> countinghouse.feed.v1.DepthRequest
+	29, // 79: countinghouse.feed.v1.Lookups.Present:input_type -> countinghouse.feed.v1.PresentRequest
+	32, // 80: countinghouse.feed.v1.Feed.Follow:output_type -> countinghouse.feed.v1.Transaction
+	18, // 81: countinghouse.feed.v1.Lookups.Fills:output_type -> countinghouse.feed.v1.Page
+	18, // 82: countinghouse.feed.v1.Lookups.Trades:output_type -> countinghouse.feed.v1.Page
+	18, // 83: countinghouse.feed.v1.Lookups.OrderEvents:output_type -> countinghouse.feed.v1.Page
+	18, // 84: countinghouse.feed.v1.Lookups.Transfers:output_type -> countinghouse.feed.v1.Page
+	18, // 85: countinghouse.feed.v1.Lookups.OrderStates:output_type -> countinghouse.feed.v1.Page
+	16, // 86: countinghouse.feed.v1.Lookups.Ask:output_type -> countinghouse.feed.v1.Answers
+	23, // 87: countinghouse.feed.v1.Lookups.Holdings:output_type -> countinghouse.feed.v1.HoldingsResponse
+	27, // 88: countinghouse.feed.v1.Lookups.Depth:output_type -> countinghouse.feed.v1.DepthResponse
+	30, // 89: countinghouse.feed.v1.Lookups.Present:output_type -> countinghouse.feed.v1.PresentPart
+	80, // [80:90] is the sub-list for method output_type
+	70, // [70:80] is the sub-list for method input_type
+	70, // [70:70] is the sub-list for extension type_name
+	70, // [70:70] is the sub-list for extension extendee
+	0,  // [0:70] is the sub-list for field type_name
 }
 
 func init() { file_feedpb_feed_proto_init() }
@@ -5649,8 +6174,8 @@ func file_feedpb_feed_proto_init() {
 	if File_feedpb_feed_proto != nil {
 		return
 	}
-	file_feedpb_feed_proto_msgTypes[17].OneofWrappers = []any{}
-	file_feedpb_feed_proto_msgTypes[23].OneofWrappers = []any{
+	file_feedpb_feed_proto_msgTypes[23].OneofWrappers = []any{}
+	file_feedpb_feed_proto_msgTypes[29].OneofWrappers = []any{
 		(*Event_Trade)(nil),
 		(*Event_Order)(nil),
 		(*Event_Trigger)(nil),
@@ -5678,7 +6203,7 @@ func file_feedpb_feed_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_feedpb_feed_proto_rawDesc), len(file_feedpb_feed_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   43,
+			NumMessages:   49,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -142,6 +142,9 @@ const (
 	Lookups_Fills_FullMethodName       = "/countinghouse.feed.v1.Lookups/Fills"
 	Lookups_Trades_FullMethodName      = "/countinghouse.feed.v1.Lookups/Trades"
 	Lookups_OrderEvents_FullMethodName = "/countinghouse.feed.v1.Lookups/OrderEvents"
+	Lookups_Transfers_FullMethodName   = "/countinghouse.feed.v1.Lookups/Transfers"
+	Lookups_OrderStates_FullMethodName = "/countinghouse.feed.v1.Lookups/OrderStates"
+	Lookups_Ask_FullMethodName         = "/countinghouse.feed.v1.Lookups/Ask"
 	Lookups_Holdings_FullMethodName    = "/countinghouse.feed.v1.Lookups/Holdings"
 	Lookups_Depth_FullMethodName       = "/countinghouse.feed.v1.Lookups/Depth"
 	Lookups_Present_FullMethodName     = "/countinghouse.feed.v1.Lookups/Present"
@@ -151,18 +154,25 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Lookups finds events by an id, the newest first. Every server of the feed serves it, and a trader finds what the feed
-// would give it. An answer has all that was durable when the call began. If a part cannot be searched, the call fails:
-// call again after UNAVAILABLE and RESOURCE_EXHAUSTED.
+// Lookups serves a venue's own pages. Its lists have the newest first. Every server of the feed serves it, and a trader finds what the
+// feed would give it. An answer has all that was durable when the call began, from the shards, the lake, imports and ended clusters.
+// If a part cannot be searched, the call fails: call again after UNAVAILABLE and RESOURCE_EXHAUSTED.
 //
 // Give an id as a number or as a text. If your own engine has given both, either finds it, or the text is refused.
 type LookupsClient interface {
 	// Fills finds the trades of an account. A trade with itself is found once for each side.
 	Fills(ctx context.Context, in *FillsRequest, opts ...grpc.CallOption) (*Page, error)
 	// Trades finds the trades with an id, and their busts. An id may repeat, so there can be several.
+	// With an instrument and no id, it finds the trades of that market.
 	Trades(ctx context.Context, in *TradesRequest, opts ...grpc.CallOption) (*Page, error)
 	// OrderEvents finds all events that name an order, including its trades and rejections.
 	OrderEvents(ctx context.Context, in *OrderEventsRequest, opts ...grpc.CallOption) (*Page, error)
+	// Transfers finds the deposits, withdrawals and adjustments of an account.
+	Transfers(ctx context.Context, in *TransfersRequest, opts ...grpc.CallOption) (*Page, error)
+	// OrderStates says how the orders of an account stand, or those with an id.
+	OrderStates(ctx context.Context, in *OrderStatesRequest, opts ...grpc.CallOption) (*Page, error)
+	// Ask makes several unary calls of this service at the cost of one. The Go client packs its concurrent callers with it.
+	Ask(ctx context.Context, in *Questions, opts ...grpc.CallOption) (*Answers, error)
 	// Holdings gives the balances and positions that were last stated for an account.
 	Holdings(ctx context.Context, in *HoldingsRequest, opts ...grpc.CallOption) (*HoldingsResponse, error)
 	// Depth gives the best price levels of an instrument's book. It is not for traders.
@@ -204,6 +214,36 @@ func (c *lookupsClient) OrderEvents(ctx context.Context, in *OrderEventsRequest,
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Page)
 	err := c.cc.Invoke(ctx, Lookups_OrderEvents_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *lookupsClient) Transfers(ctx context.Context, in *TransfersRequest, opts ...grpc.CallOption) (*Page, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Page)
+	err := c.cc.Invoke(ctx, Lookups_Transfers_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *lookupsClient) OrderStates(ctx context.Context, in *OrderStatesRequest, opts ...grpc.CallOption) (*Page, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Page)
+	err := c.cc.Invoke(ctx, Lookups_OrderStates_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *lookupsClient) Ask(ctx context.Context, in *Questions, opts ...grpc.CallOption) (*Answers, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Answers)
+	err := c.cc.Invoke(ctx, Lookups_Ask_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -253,18 +293,25 @@ type Lookups_PresentClient = grpc.ServerStreamingClient[PresentPart]
 // All implementations must embed UnimplementedLookupsServer
 // for forward compatibility.
 //
-// Lookups finds events by an id, the newest first. Every server of the feed serves it, and a trader finds what the feed
-// would give it. An answer has all that was durable when the call began. If a part cannot be searched, the call fails:
-// call again after UNAVAILABLE and RESOURCE_EXHAUSTED.
+// Lookups serves a venue's own pages. Its lists have the newest first. Every server of the feed serves it, and a trader finds what the
+// feed would give it. An answer has all that was durable when the call began, from the shards, the lake, imports and ended clusters.
+// If a part cannot be searched, the call fails: call again after UNAVAILABLE and RESOURCE_EXHAUSTED.
 //
 // Give an id as a number or as a text. If your own engine has given both, either finds it, or the text is refused.
 type LookupsServer interface {
 	// Fills finds the trades of an account. A trade with itself is found once for each side.
 	Fills(context.Context, *FillsRequest) (*Page, error)
 	// Trades finds the trades with an id, and their busts. An id may repeat, so there can be several.
+	// With an instrument and no id, it finds the trades of that market.
 	Trades(context.Context, *TradesRequest) (*Page, error)
 	// OrderEvents finds all events that name an order, including its trades and rejections.
 	OrderEvents(context.Context, *OrderEventsRequest) (*Page, error)
+	// Transfers finds the deposits, withdrawals and adjustments of an account.
+	Transfers(context.Context, *TransfersRequest) (*Page, error)
+	// OrderStates says how the orders of an account stand, or those with an id.
+	OrderStates(context.Context, *OrderStatesRequest) (*Page, error)
+	// Ask makes several unary calls of this service at the cost of one. The Go client packs its concurrent callers with it.
+	Ask(context.Context, *Questions) (*Answers, error)
 	// Holdings gives the balances and positions that were last stated for an account.
 	Holdings(context.Context, *HoldingsRequest) (*HoldingsResponse, error)
 	// Depth gives the best price levels of an instrument's book. It is not for traders.
@@ -290,6 +337,15 @@ func (UnimplementedLookupsServer) Trades(context.Context, *TradesRequest) (*Page
 }
 func (UnimplementedLookupsServer) OrderEvents(context.Context, *OrderEventsRequest) (*Page, error) {
 	return nil, status.Error(codes.Unimplemented, "method OrderEvents not implemented")
+}
+func (UnimplementedLookupsServer) Transfers(context.Context, *TransfersRequest) (*Page, error) {
+	return nil, status.Error(codes.Unimplemented, "method Transfers not implemented")
+}
+func (UnimplementedLookupsServer) OrderStates(context.Context, *OrderStatesRequest) (*Page, error) {
+	return nil, status.Error(codes.Unimplemented, "method OrderStates not implemented")
+}
+func (UnimplementedLookupsServer) Ask(context.Context, *Questions) (*Answers, error) {
+	return nil, status.Error(codes.Unimplemented, "method Ask not implemented")
 }
 func (UnimplementedLookupsServer) Holdings(context.Context, *HoldingsRequest) (*HoldingsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Holdings not implemented")
@@ -375,6 +431,60 @@ func _Lookups_OrderEvents_Handler(srv interface{}, ctx context.Context, dec func
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Lookups_Transfers_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(TransfersRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LookupsServer).Transfers(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Lookups_Transfers_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LookupsServer).Transfers(ctx, req.(*TransfersRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Lookups_OrderStates_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(OrderStatesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LookupsServer).OrderStates(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Lookups_OrderStates_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LookupsServer).OrderStates(ctx, req.(*OrderStatesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Lookups_Ask_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(Questions)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LookupsServer).Ask(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Lookups_Ask_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LookupsServer).Ask(ctx, req.(*Questions))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Lookups_Holdings_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(HoldingsRequest)
 	if err := dec(in); err != nil {
@@ -440,6 +550,18 @@ var Lookups_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "OrderEvents",
 			Handler:    _Lookups_OrderEvents_Handler,
+		},
+		{
+			MethodName: "Transfers",
+			Handler:    _Lookups_Transfers_Handler,
+		},
+		{
+			MethodName: "OrderStates",
+			Handler:    _Lookups_OrderStates_Handler,
+		},
+		{
+			MethodName: "Ask",
+			Handler:    _Lookups_Ask_Handler,
 		},
 		{
 			MethodName: "Holdings",

@@ -78,13 +78,13 @@ func (f *feedTail) open(cmd *cobra.Command, t *target) (*feed.Client, error) {
 	case t.replica != "":
 		return nil, errors.New("--replica: the feed comes from the leaders: name an instrument, or leave the flag out")
 	case f.clusters != "":
-		return feed.OfClusters(f.clusters, inquiry.Dial, log)
+		return feed.OfClusters(f.clusters, "", inquiry.Dial, log)
 	case len(f.servers) > 0 && source == nil && keys.FromEnvironment() != "":
 		return feed.OfServersWithKey(f.servers, keys.FromEnvironment(), log)
 	case len(f.servers) > 0:
 		return feed.OfServers(f.servers, source, log)
 	default:
-		return feed.OfShards(t.shards, source, log)
+		return feed.OfShards(t.shards, "", source, log)
 	}
 }
 

@@ -18,6 +18,8 @@ type Decoder struct {
 	ofPageFound                        wire.Slab[feedpb.Found]
 	ofPageTrimmedHolders               wire.Slab[*feedpb.Trimmed]
 	ofPageTrimmed                      wire.Slab[feedpb.Trimmed]
+	ofPageOrdersHolders                wire.Slab[*feedpb.OrderState]
+	ofPageOrders                       wire.Slab[feedpb.OrderState]
 	ofFoundEvent                       wire.Slab[feedpb.Event]
 	ofFoundBust                        wire.Slab[feedpb.Event]
 	ofEventTradeHolders                wire.Slab[feedpb.Event_Trade]
@@ -103,6 +105,10 @@ func (d *Decoder) Page(r wire.Reader, m *feedpb.Page) error {
 			r.Err = d.Trimmed(r.Inner(), next)
 		case 4<<3 | wire.Delimited:
 			m.Omission = r.Text(&d.Texts, "omission")
+		case 5<<3 | wire.Delimited:
+			next := d.ofPageOrders.New()
+			m.Orders = d.ofPageOrdersHolders.Append(m.Orders, next)
+			r.Err = d.OrderState(r.Inner(), next)
 		default:
 			d.Unknown = r.KeepUnknown(m)
 		}
@@ -897,6 +903,73 @@ func (d *Decoder) Trimmed(r wire.Reader, m *feedpb.Trimmed) error {
 	return r.Err
 }
 
+// OrderState merges an encoded message into m.
+func (d *Decoder) OrderState(r wire.Reader, m *feedpb.OrderState) error {
+	for r.Next() {
+		switch r.Tag {
+		case 1<<3 | wire.Delimited:
+			m.OrderId = r.Text(&d.Texts, "order_id")
+		case 2<<3 | wire.Delimited:
+			m.Instrument = r.Text(&d.Texts, "instrument")
+		case 3<<3 | wire.Delimited:
+			m.Account = r.Text(&d.Texts, "account")
+		case 4<<3 | wire.Delimited:
+			m.ClientOrderId = r.Text(&d.Texts, "client_order_id")
+		case 5<<3 | wire.Varint:
+			m.Side = feedpb.Side(r.Value)
+		case 6<<3 | wire.Delimited:
+			m.Price = r.Text(&d.Texts, "price")
+		case 7<<3 | wire.Delimited:
+			m.Quantity = r.Text(&d.Texts, "quantity")
+		case 8<<3 | wire.Delimited:
+			m.FilledQuantity = r.Text(&d.Texts, "filled_quantity")
+		case 9<<3 | wire.Delimited:
+			m.RemainingQuantity = r.Text(&d.Texts, "remaining_quantity")
+		case 10<<3 | wire.Delimited:
+			m.AveragePrice = r.Text(&d.Texts, "average_price")
+		case 11<<3 | wire.Delimited:
+			m.Status = r.Text(&d.Texts, "status")
+		case 12<<3 | wire.Varint:
+			m.Time = int64(r.Value)
+		case 13<<3 | wire.Varint:
+			m.GlobalSeq = uint64(r.Value)
+		case 14<<3 | wire.Varint:
+			m.QueueSeq = uint64(r.Value)
+		case 15<<3 | wire.Varint:
+			m.RemainingVolume = int64(r.Value)
+		case 16<<3 | wire.Varint:
+			m.Kind = feedpb.Kind(r.Value)
+		case 17<<3 | wire.Varint:
+			m.TimeInForce = feedpb.TimeInForce(r.Value)
+		case 18<<3 | wire.Varint:
+			m.Offset = feedpb.Offset(r.Value)
+		case 19<<3 | wire.Varint:
+			m.Trigger = feedpb.Trigger(r.Value)
+		case 20<<3 | wire.Delimited:
+			m.TriggerPrice = r.Text(&d.Texts, "trigger_price")
+		case 21<<3 | wire.Varint:
+			m.ValidUntil = uint32(r.Value)
+		case 22<<3 | wire.Delimited:
+			m.DisplayQuantity = r.Text(&d.Texts, "display_quantity")
+		case 23<<3 | wire.Delimited:
+			m.Fields = r.Entry(&d.Texts, m.Fields, d.KeysMax, "fields")
+		case 24<<3 | wire.Delimited:
+			m.Data = d.Texts.Bytes(r.Body())
+		case 25<<3 | wire.Delimited:
+			m.OrderText = r.Text(&d.Texts, "order_text")
+		case 26<<3 | wire.Delimited:
+			m.AccountText = r.Text(&d.Texts, "account_text")
+		case 27<<3 | wire.Delimited:
+			m.ClientOrderText = r.Text(&d.Texts, "client_order_text")
+		case 28<<3 | wire.Delimited:
+			m.Cluster = r.Text(&d.Texts, "cluster")
+		default:
+			d.Unknown = r.KeepUnknown(m)
+		}
+	}
+	return r.Err
+}
+
 // HoldingsResponse merges an encoded message into m.
 func (d *Decoder) HoldingsResponse(r wire.Reader, m *feedpb.HoldingsResponse) error {
 	for r.Next() {
@@ -1035,73 +1108,6 @@ func (d *Decoder) PresentPart(r wire.Reader, m *feedpb.PresentPart) error {
 	return r.Err
 }
 
-// OrderState merges an encoded message into m.
-func (d *Decoder) OrderState(r wire.Reader, m *feedpb.OrderState) error {
-	for r.Next() {
-		switch r.Tag {
-		case 1<<3 | wire.Delimited:
-			m.OrderId = r.Text(&d.Texts, "order_id")
-		case 2<<3 | wire.Delimited:
-			m.Instrument = r.Text(&d.Texts, "instrument")
-		case 3<<3 | wire.Delimited:
-			m.Account = r.Text(&d.Texts, "account")
-		case 4<<3 | wire.Delimited:
-			m.ClientOrderId = r.Text(&d.Texts, "client_order_id")
-		case 5<<3 | wire.Varint:
-			m.Side = feedpb.Side(r.Value)
-		case 6<<3 | wire.Delimited:
-			m.Price = r.Text(&d.Texts, "price")
-		case 7<<3 | wire.Delimited:
-			m.Quantity = r.Text(&d.Texts, "quantity")
-		case 8<<3 | wire.Delimited:
-			m.FilledQuantity = r.Text(&d.Texts, "filled_quantity")
-		case 9<<3 | wire.Delimited:
-			m.RemainingQuantity = r.Text(&d.Texts, "remaining_quantity")
-		case 10<<3 | wire.Delimited:
-			m.AveragePrice = r.Text(&d.Texts, "average_price")
-		case 11<<3 | wire.Delimited:
-			m.Status = r.Text(&d.Texts, "status")
-		case 12<<3 | wire.Varint:
-			m.Time = int64(r.Value)
-		case 13<<3 | wire.Varint:
-			m.GlobalSeq = uint64(r.Value)
-		case 14<<3 | wire.Varint:
-			m.QueueSeq = uint64(r.Value)
-		case 15<<3 | wire.Varint:
-			m.RemainingVolume = int64(r.Value)
-		case 16<<3 | wire.Varint:
-			m.Kind = feedpb.Kind(r.Value)
-		case 17<<3 | wire.Varint:
-			m.TimeInForce = feedpb.TimeInForce(r.Value)
-		case 18<<3 | wire.Varint:
-			m.Offset = feedpb.Offset(r.Value)
-		case 19<<3 | wire.Varint:
-			m.Trigger = feedpb.Trigger(r.Value)
-		case 20<<3 | wire.Delimited:
-			m.TriggerPrice = r.Text(&d.Texts, "trigger_price")
-		case 21<<3 | wire.Varint:
-			m.ValidUntil = uint32(r.Value)
-		case 22<<3 | wire.Delimited:
-			m.DisplayQuantity = r.Text(&d.Texts, "display_quantity")
-		case 23<<3 | wire.Delimited:
-			m.Fields = r.Entry(&d.Texts, m.Fields, d.KeysMax, "fields")
-		case 24<<3 | wire.Delimited:
-			m.Data = d.Texts.Bytes(r.Body())
-		case 25<<3 | wire.Delimited:
-			m.OrderText = r.Text(&d.Texts, "order_text")
-		case 26<<3 | wire.Delimited:
-			m.AccountText = r.Text(&d.Texts, "account_text")
-		case 27<<3 | wire.Delimited:
-			m.ClientOrderText = r.Text(&d.Texts, "client_order_text")
-		case 28<<3 | wire.Delimited:
-			m.Cluster = r.Text(&d.Texts, "cluster")
-		default:
-			d.Unknown = r.KeepUnknown(m)
-		}
-	}
-	return r.Err
-}
-
 // Transaction merges an encoded message into m.
 func (d *Decoder) Transaction(r wire.Reader, m *feedpb.Transaction) error {
 	for r.Next() {
@@ -1200,6 +1206,10 @@ func AppendPage(b []byte, m *feedpb.Page) []byte {
 	}
 	if len(m.Omission) > 0 {
 		b = wire.AppendText(b, 4, m.Omission)
+	}
+	for _, v := range m.Orders {
+		head, body := wire.Begin(b, 5)
+		b = wire.End(AppendOrderState(head, v), body)
 	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
@@ -1974,6 +1984,95 @@ func AppendTrimmed(b []byte, m *feedpb.Trimmed) []byte {
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
 
+// AppendOrderState adds the encoding of m.
+func AppendOrderState(b []byte, m *feedpb.OrderState) []byte {
+	if len(m.OrderId) > 0 {
+		b = wire.AppendText(b, 1, m.OrderId)
+	}
+	if len(m.Instrument) > 0 {
+		b = wire.AppendText(b, 2, m.Instrument)
+	}
+	if len(m.Account) > 0 {
+		b = wire.AppendText(b, 3, m.Account)
+	}
+	if len(m.ClientOrderId) > 0 {
+		b = wire.AppendText(b, 4, m.ClientOrderId)
+	}
+	if m.Side != 0 {
+		b = wire.AppendVarint(b, 5, uint64(m.Side))
+	}
+	if len(m.Price) > 0 {
+		b = wire.AppendText(b, 6, m.Price)
+	}
+	if len(m.Quantity) > 0 {
+		b = wire.AppendText(b, 7, m.Quantity)
+	}
+	if len(m.FilledQuantity) > 0 {
+		b = wire.AppendText(b, 8, m.FilledQuantity)
+	}
+	if len(m.RemainingQuantity) > 0 {
+		b = wire.AppendText(b, 9, m.RemainingQuantity)
+	}
+	if len(m.AveragePrice) > 0 {
+		b = wire.AppendText(b, 10, m.AveragePrice)
+	}
+	if len(m.Status) > 0 {
+		b = wire.AppendText(b, 11, m.Status)
+	}
+	if m.Time != 0 {
+		b = wire.AppendVarint(b, 12, uint64(m.Time))
+	}
+	if m.GlobalSeq != 0 {
+		b = wire.AppendVarint(b, 13, uint64(m.GlobalSeq))
+	}
+	if m.QueueSeq != 0 {
+		b = wire.AppendVarint(b, 14, uint64(m.QueueSeq))
+	}
+	if m.RemainingVolume != 0 {
+		b = wire.AppendVarint(b, 15, uint64(m.RemainingVolume))
+	}
+	if m.Kind != 0 {
+		b = wire.AppendVarint(b, 16, uint64(m.Kind))
+	}
+	if m.TimeInForce != 0 {
+		b = wire.AppendVarint(b, 17, uint64(m.TimeInForce))
+	}
+	if m.Offset != 0 {
+		b = wire.AppendVarint(b, 18, uint64(m.Offset))
+	}
+	if m.Trigger != 0 {
+		b = wire.AppendVarint(b, 19, uint64(m.Trigger))
+	}
+	if len(m.TriggerPrice) > 0 {
+		b = wire.AppendText(b, 20, m.TriggerPrice)
+	}
+	if m.ValidUntil != 0 {
+		b = wire.AppendVarint(b, 21, uint64(m.ValidUntil))
+	}
+	if len(m.DisplayQuantity) > 0 {
+		b = wire.AppendText(b, 22, m.DisplayQuantity)
+	}
+	if len(m.Fields) > 0 {
+		b = wire.AppendMap(b, 23, m.Fields)
+	}
+	if len(m.Data) > 0 {
+		b = wire.AppendBytes(b, 24, m.Data)
+	}
+	if len(m.OrderText) > 0 {
+		b = wire.AppendText(b, 25, m.OrderText)
+	}
+	if len(m.AccountText) > 0 {
+		b = wire.AppendText(b, 26, m.AccountText)
+	}
+	if len(m.ClientOrderText) > 0 {
+		b = wire.AppendText(b, 27, m.ClientOrderText)
+	}
+	if len(m.Cluster) > 0 {
+		b = wire.AppendText(b, 28, m.Cluster)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
 // AppendHoldingsResponse adds the encoding of m.
 func AppendHoldingsResponse(b []byte, m *feedpb.HoldingsResponse) []byte {
 	for _, v := range m.Balances {
@@ -2098,95 +2197,6 @@ func AppendPresentPart(b []byte, m *feedpb.PresentPart) []byte {
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
 
-// AppendOrderState adds the encoding of m.
-func AppendOrderState(b []byte, m *feedpb.OrderState) []byte {
-	if len(m.OrderId) > 0 {
-		b = wire.AppendText(b, 1, m.OrderId)
-	}
-	if len(m.Instrument) > 0 {
-		b = wire.AppendText(b, 2, m.Instrument)
-	}
-	if len(m.Account) > 0 {
-		b = wire.AppendText(b, 3, m.Account)
-	}
-	if len(m.ClientOrderId) > 0 {
-		b = wire.AppendText(b, 4, m.ClientOrderId)
-	}
-	if m.Side != 0 {
-		b = wire.AppendVarint(b, 5, uint64(m.Side))
-	}
-	if len(m.Price) > 0 {
-		b = wire.AppendText(b, 6, m.Price)
-	}
-	if len(m.Quantity) > 0 {
-		b = wire.AppendText(b, 7, m.Quantity)
-	}
-	if len(m.FilledQuantity) > 0 {
-		b = wire.AppendText(b, 8, m.FilledQuantity)
-	}
-	if len(m.RemainingQuantity) > 0 {
-		b = wire.AppendText(b, 9, m.RemainingQuantity)
-	}
-	if len(m.AveragePrice) > 0 {
-		b = wire.AppendText(b, 10, m.AveragePrice)
-	}
-	if len(m.Status) > 0 {
-		b = wire.AppendText(b, 11, m.Status)
-	}
-	if m.Time != 0 {
-		b = wire.AppendVarint(b, 12, uint64(m.Time))
-	}
-	if m.GlobalSeq != 0 {
-		b = wire.AppendVarint(b, 13, uint64(m.GlobalSeq))
-	}
-	if m.QueueSeq != 0 {
-		b = wire.AppendVarint(b, 14, uint64(m.QueueSeq))
-	}
-	if m.RemainingVolume != 0 {
-		b = wire.AppendVarint(b, 15, uint64(m.RemainingVolume))
-	}
-	if m.Kind != 0 {
-		b = wire.AppendVarint(b, 16, uint64(m.Kind))
-	}
-	if m.TimeInForce != 0 {
-		b = wire.AppendVarint(b, 17, uint64(m.TimeInForce))
-	}
-	if m.Offset != 0 {
-		b = wire.AppendVarint(b, 18, uint64(m.Offset))
-	}
-	if m.Trigger != 0 {
-		b = wire.AppendVarint(b, 19, uint64(m.Trigger))
-	}
-	if len(m.TriggerPrice) > 0 {
-		b = wire.AppendText(b, 20, m.TriggerPrice)
-	}
-	if m.ValidUntil != 0 {
-		b = wire.AppendVarint(b, 21, uint64(m.ValidUntil))
-	}
-	if len(m.DisplayQuantity) > 0 {
-		b = wire.AppendText(b, 22, m.DisplayQuantity)
-	}
-	if len(m.Fields) > 0 {
-		b = wire.AppendMap(b, 23, m.Fields)
-	}
-	if len(m.Data) > 0 {
-		b = wire.AppendBytes(b, 24, m.Data)
-	}
-	if len(m.OrderText) > 0 {
-		b = wire.AppendText(b, 25, m.OrderText)
-	}
-	if len(m.AccountText) > 0 {
-		b = wire.AppendText(b, 26, m.AccountText)
-	}
-	if len(m.ClientOrderText) > 0 {
-		b = wire.AppendText(b, 27, m.ClientOrderText)
-	}
-	if len(m.Cluster) > 0 {
-		b = wire.AppendText(b, 28, m.Cluster)
-	}
-	return append(b, m.ProtoReflect().GetUnknown()...)
-}
-
 // AppendTransaction adds the encoding of m.
 func AppendTransaction(b []byte, m *feedpb.Transaction) []byte {
 	if len(m.Position) > 0 {
@@ -2266,6 +2276,11 @@ func AppendPageJSON(b []byte, m *feedpb.Page) []byte {
 	b = append(wire.JSONClose(b, ']'), ',')
 	b = append(b, `"omission":`...)
 	b = append(wire.JSONText(b, m.Omission), ',')
+	b = append(b, `"orders":[`...)
+	for _, v := range m.Orders {
+		b = append(AppendOrderStateJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
 	return wire.JSONClose(b, '}')
 }
 
@@ -2908,6 +2923,68 @@ func AppendTrimmedJSON(b []byte, m *feedpb.Trimmed) []byte {
 	return wire.JSONClose(b, '}')
 }
 
+// AppendOrderStateJSON adds m as JSON, with its default values.
+func AppendOrderStateJSON(b []byte, m *feedpb.OrderState) []byte {
+	b = append(b, '{')
+	b = append(b, `"orderId":`...)
+	b = append(wire.JSONText(b, m.OrderId), ',')
+	b = append(b, `"instrument":`...)
+	b = append(wire.JSONText(b, m.Instrument), ',')
+	b = append(b, `"account":`...)
+	b = append(wire.JSONText(b, m.Account), ',')
+	b = append(b, `"clientOrderId":`...)
+	b = append(wire.JSONText(b, m.ClientOrderId), ',')
+	b = append(b, `"side":`...)
+	b = append(wire.JSONEnum(b, int32(m.Side), feedpb.Side_name), ',')
+	b = append(b, `"price":`...)
+	b = append(wire.JSONText(b, m.Price), ',')
+	b = append(b, `"quantity":`...)
+	b = append(wire.JSONText(b, m.Quantity), ',')
+	b = append(b, `"filledQuantity":`...)
+	b = append(wire.JSONText(b, m.FilledQuantity), ',')
+	b = append(b, `"remainingQuantity":`...)
+	b = append(wire.JSONText(b, m.RemainingQuantity), ',')
+	b = append(b, `"averagePrice":`...)
+	b = append(wire.JSONText(b, m.AveragePrice), ',')
+	b = append(b, `"status":`...)
+	b = append(wire.JSONText(b, m.Status), ',')
+	b = append(b, `"time":`...)
+	b = append(wire.JSONInt(b, m.Time), ',')
+	b = append(b, `"globalSeq":`...)
+	b = append(wire.JSONUint(b, m.GlobalSeq), ',')
+	b = append(b, `"queueSeq":`...)
+	b = append(wire.JSONUint(b, m.QueueSeq), ',')
+	b = append(b, `"remainingVolume":`...)
+	b = append(wire.JSONInt(b, m.RemainingVolume), ',')
+	b = append(b, `"kind":`...)
+	b = append(wire.JSONEnum(b, int32(m.Kind), feedpb.Kind_name), ',')
+	b = append(b, `"timeInForce":`...)
+	b = append(wire.JSONEnum(b, int32(m.TimeInForce), feedpb.TimeInForce_name), ',')
+	b = append(b, `"offset":`...)
+	b = append(wire.JSONEnum(b, int32(m.Offset), feedpb.Offset_name), ',')
+	b = append(b, `"trigger":`...)
+	b = append(wire.JSONEnum(b, int32(m.Trigger), feedpb.Trigger_name), ',')
+	b = append(b, `"triggerPrice":`...)
+	b = append(wire.JSONText(b, m.TriggerPrice), ',')
+	b = append(b, `"validUntil":`...)
+	b = append(strconv.AppendUint(b, uint64(m.ValidUntil), 10), ',')
+	b = append(b, `"displayQuantity":`...)
+	b = append(wire.JSONText(b, m.DisplayQuantity), ',')
+	b = append(b, `"fields":`...)
+	b = append(wire.JSONMap(b, m.Fields), ',')
+	b = append(b, `"data":`...)
+	b = append(wire.JSONBytes(b, m.Data), ',')
+	b = append(b, `"orderText":`...)
+	b = append(wire.JSONText(b, m.OrderText), ',')
+	b = append(b, `"accountText":`...)
+	b = append(wire.JSONText(b, m.AccountText), ',')
+	b = append(b, `"clientOrderText":`...)
+	b = append(wire.JSONText(b, m.ClientOrderText), ',')
+	b = append(b, `"cluster":`...)
+	b = append(wire.JSONText(b, m.Cluster), ',')
+	return wire.JSONClose(b, '}')
+}
+
 // AppendHoldingsResponseJSON adds m as JSON, with its default values.
 func AppendHoldingsResponseJSON(b []byte, m *feedpb.HoldingsResponse) []byte {
 	b = append(b, '{')
@@ -3023,68 +3100,6 @@ func AppendPresentPartJSON(b []byte, m *feedpb.PresentPart) []byte {
 	return wire.JSONClose(b, '}')
 }
 
-// AppendOrderStateJSON adds m as JSON, with its default values.
-func AppendOrderStateJSON(b []byte, m *feedpb.OrderState) []byte {
-	b = append(b, '{')
-	b = append(b, `"orderId":`...)
-	b = append(wire.JSONText(b, m.OrderId), ',')
-	b = append(b, `"instrument":`...)
-	b = append(wire.JSONText(b, m.Instrument), ',')
-	b = append(b, `"account":`...)
-	b = append(wire.JSONText(b, m.Account), ',')
-	b = append(b, `"clientOrderId":`...)
-	b = append(wire.JSONText(b, m.ClientOrderId), ',')
-	b = append(b, `"side":`...)
-	b = append(wire.JSONEnum(b, int32(m.Side), feedpb.Side_name), ',')
-	b = append(b, `"price":`...)
-	b = append(wire.JSONText(b, m.Price), ',')
-	b = append(b, `"quantity":`...)
-	b = append(wire.JSONText(b, m.Quantity), ',')
-	b = append(b, `"filledQuantity":`...)
-	b = append(wire.JSONText(b, m.FilledQuantity), ',')
-	b = append(b, `"remainingQuantity":`...)
-	b = append(wire.JSONText(b, m.RemainingQuantity), ',')
-	b = append(b, `"averagePrice":`...)
-	b = append(wire.JSONText(b, m.AveragePrice), ',')
-	b = append(b, `"status":`...)
-	b = append(wire.JSONText(b, m.Status), ',')
-	b = append(b, `"time":`...)
-	b = append(wire.JSONInt(b, m.Time), ',')
-	b = append(b, `"globalSeq":`...)
-	b = append(wire.JSONUint(b, m.GlobalSeq), ',')
-	b = append(b, `"queueSeq":`...)
-	b = append(wire.JSONUint(b, m.QueueSeq), ',')
-	b = append(b, `"remainingVolume":`...)
-	b = append(wire.JSONInt(b, m.RemainingVolume), ',')
-	b = append(b, `"kind":`...)
-	b = append(wire.JSONEnum(b, int32(m.Kind), feedpb.Kind_name), ',')
-	b = append(b, `"timeInForce":`...)
-	b = append(wire.JSONEnum(b, int32(m.TimeInForce), feedpb.TimeInForce_name), ',')
-	b = append(b, `"offset":`...)
-	b = append(wire.JSONEnum(b, int32(m.Offset), feedpb.Offset_name), ',')
-	b = append(b, `"trigger":`...)
-	b = append(wire.JSONEnum(b, int32(m.Trigger), feedpb.Trigger_name), ',')
-	b = append(b, `"triggerPrice":`...)
-	b = append(wire.JSONText(b, m.TriggerPrice), ',')
-	b = append(b, `"validUntil":`...)
-	b = append(strconv.AppendUint(b, uint64(m.ValidUntil), 10), ',')
-	b = append(b, `"displayQuantity":`...)
-	b = append(wire.JSONText(b, m.DisplayQuantity), ',')
-	b = append(b, `"fields":`...)
-	b = append(wire.JSONMap(b, m.Fields), ',')
-	b = append(b, `"data":`...)
-	b = append(wire.JSONBytes(b, m.Data), ',')
-	b = append(b, `"orderText":`...)
-	b = append(wire.JSONText(b, m.OrderText), ',')
-	b = append(b, `"accountText":`...)
-	b = append(wire.JSONText(b, m.AccountText), ',')
-	b = append(b, `"clientOrderText":`...)
-	b = append(wire.JSONText(b, m.ClientOrderText), ',')
-	b = append(b, `"cluster":`...)
-	b = append(wire.JSONText(b, m.Cluster), ',')
-	return wire.JSONClose(b, '}')
-}
-
 // AppendTransactionJSON adds m as JSON, with its default values.
 func AppendTransactionJSON(b []byte, m *feedpb.Transaction) []byte {
 	b = append(b, '{')
@@ -3167,6 +3182,11 @@ func AppendPageProtoJSON(b []byte, m *feedpb.Page) []byte {
 	b = append(wire.JSONClose(b, ']'), ',')
 	b = append(b, `"omission":`...)
 	b = append(wire.JSONText(b, m.Omission), ',')
+	b = append(b, `"orders":[`...)
+	for _, v := range m.Orders {
+		b = append(AppendOrderStateProtoJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
 	return wire.JSONClose(b, '}')
 }
 
@@ -3809,6 +3829,68 @@ func AppendTrimmedProtoJSON(b []byte, m *feedpb.Trimmed) []byte {
 	return wire.JSONClose(b, '}')
 }
 
+// AppendOrderStateProtoJSON adds m as JSON, with its default values.
+func AppendOrderStateProtoJSON(b []byte, m *feedpb.OrderState) []byte {
+	b = append(b, '{')
+	b = append(b, `"order_id":`...)
+	b = append(wire.JSONText(b, m.OrderId), ',')
+	b = append(b, `"instrument":`...)
+	b = append(wire.JSONText(b, m.Instrument), ',')
+	b = append(b, `"account":`...)
+	b = append(wire.JSONText(b, m.Account), ',')
+	b = append(b, `"client_order_id":`...)
+	b = append(wire.JSONText(b, m.ClientOrderId), ',')
+	b = append(b, `"side":`...)
+	b = append(wire.JSONEnum(b, int32(m.Side), feedpb.Side_name), ',')
+	b = append(b, `"price":`...)
+	b = append(wire.JSONText(b, m.Price), ',')
+	b = append(b, `"quantity":`...)
+	b = append(wire.JSONText(b, m.Quantity), ',')
+	b = append(b, `"filled_quantity":`...)
+	b = append(wire.JSONText(b, m.FilledQuantity), ',')
+	b = append(b, `"remaining_quantity":`...)
+	b = append(wire.JSONText(b, m.RemainingQuantity), ',')
+	b = append(b, `"average_price":`...)
+	b = append(wire.JSONText(b, m.AveragePrice), ',')
+	b = append(b, `"status":`...)
+	b = append(wire.JSONText(b, m.Status), ',')
+	b = append(b, `"time":`...)
+	b = append(wire.JSONInt(b, m.Time), ',')
+	b = append(b, `"global_seq":`...)
+	b = append(wire.JSONUint(b, m.GlobalSeq), ',')
+	b = append(b, `"queue_seq":`...)
+	b = append(wire.JSONUint(b, m.QueueSeq), ',')
+	b = append(b, `"remaining_volume":`...)
+	b = append(wire.JSONInt(b, m.RemainingVolume), ',')
+	b = append(b, `"kind":`...)
+	b = append(wire.JSONEnum(b, int32(m.Kind), feedpb.Kind_name), ',')
+	b = append(b, `"time_in_force":`...)
+	b = append(wire.JSONEnum(b, int32(m.TimeInForce), feedpb.TimeInForce_name), ',')
+	b = append(b, `"offset":`...)
+	b = append(wire.JSONEnum(b, int32(m.Offset), feedpb.Offset_name), ',')
+	b = append(b, `"trigger":`...)
+	b = append(wire.JSONEnum(b, int32(m.Trigger), feedpb.Trigger_name), ',')
+	b = append(b, `"trigger_price":`...)
+	b = append(wire.JSONText(b, m.TriggerPrice), ',')
+	b = append(b, `"valid_until":`...)
+	b = append(strconv.AppendUint(b, uint64(m.ValidUntil), 10), ',')
+	b = append(b, `"display_quantity":`...)
+	b = append(wire.JSONText(b, m.DisplayQuantity), ',')
+	b = append(b, `"fields":`...)
+	b = append(wire.JSONMap(b, m.Fields), ',')
+	b = append(b, `"data":`...)
+	b = append(wire.JSONBytes(b, m.Data), ',')
+	b = append(b, `"order_text":`...)
+	b = append(wire.JSONText(b, m.OrderText), ',')
+	b = append(b, `"account_text":`...)
+	b = append(wire.JSONText(b, m.AccountText), ',')
+	b = append(b, `"client_order_text":`...)
+	b = append(wire.JSONText(b, m.ClientOrderText), ',')
+	b = append(b, `"cluster":`...)
+	b = append(wire.JSONText(b, m.Cluster), ',')
+	return wire.JSONClose(b, '}')
+}
+
 // AppendHoldingsResponseProtoJSON adds m as JSON, with its default values.
 func AppendHoldingsResponseProtoJSON(b []byte, m *feedpb.HoldingsResponse) []byte {
 	b = append(b, '{')
@@ -3921,68 +4003,6 @@ func AppendPresentPartProtoJSON(b []byte, m *feedpb.PresentPart) []byte {
 		b = append(AppendHeldPositionProtoJSON(b, v), ',')
 	}
 	b = append(wire.JSONClose(b, ']'), ',')
-	return wire.JSONClose(b, '}')
-}
-
-// AppendOrderStateProtoJSON adds m as JSON, with its default values.
-func AppendOrderStateProtoJSON(b []byte, m *feedpb.OrderState) []byte {
-	b = append(b, '{')
-	b = append(b, `"order_id":`...)
-	b = append(wire.JSONText(b, m.OrderId), ',')
-	b = append(b, `"instrument":`...)
-	b = append(wire.JSONText(b, m.Instrument), ',')
-	b = append(b, `"account":`...)
-	b = append(wire.JSONText(b, m.Account), ',')
-	b = append(b, `"client_order_id":`...)
-	b = append(wire.JSONText(b, m.ClientOrderId), ',')
-	b = append(b, `"side":`...)
-	b = append(wire.JSONEnum(b, int32(m.Side), feedpb.Side_name), ',')
-	b = append(b, `"price":`...)
-	b = append(wire.JSONText(b, m.Price), ',')
-	b = append(b, `"quantity":`...)
-	b = append(wire.JSONText(b, m.Quantity), ',')
-	b = append(b, `"filled_quantity":`...)
-	b = append(wire.JSONText(b, m.FilledQuantity), ',')
-	b = append(b, `"remaining_quantity":`...)
-	b = append(wire.JSONText(b, m.RemainingQuantity), ',')
-	b = append(b, `"average_price":`...)
-	b = append(wire.JSONText(b, m.AveragePrice), ',')
-	b = append(b, `"status":`...)
-	b = append(wire.JSONText(b, m.Status), ',')
-	b = append(b, `"time":`...)
-	b = append(wire.JSONInt(b, m.Time), ',')
-	b = append(b, `"global_seq":`...)
-	b = append(wire.JSONUint(b, m.GlobalSeq), ',')
-	b = append(b, `"queue_seq":`...)
-	b = append(wire.JSONUint(b, m.QueueSeq), ',')
-	b = append(b, `"remaining_volume":`...)
-	b = append(wire.JSONInt(b, m.RemainingVolume), ',')
-	b = append(b, `"kind":`...)
-	b = append(wire.JSONEnum(b, int32(m.Kind), feedpb.Kind_name), ',')
-	b = append(b, `"time_in_force":`...)
-	b = append(wire.JSONEnum(b, int32(m.TimeInForce), feedpb.TimeInForce_name), ',')
-	b = append(b, `"offset":`...)
-	b = append(wire.JSONEnum(b, int32(m.Offset), feedpb.Offset_name), ',')
-	b = append(b, `"trigger":`...)
-	b = append(wire.JSONEnum(b, int32(m.Trigger), feedpb.Trigger_name), ',')
-	b = append(b, `"trigger_price":`...)
-	b = append(wire.JSONText(b, m.TriggerPrice), ',')
-	b = append(b, `"valid_until":`...)
-	b = append(strconv.AppendUint(b, uint64(m.ValidUntil), 10), ',')
-	b = append(b, `"display_quantity":`...)
-	b = append(wire.JSONText(b, m.DisplayQuantity), ',')
-	b = append(b, `"fields":`...)
-	b = append(wire.JSONMap(b, m.Fields), ',')
-	b = append(b, `"data":`...)
-	b = append(wire.JSONBytes(b, m.Data), ',')
-	b = append(b, `"order_text":`...)
-	b = append(wire.JSONText(b, m.OrderText), ',')
-	b = append(b, `"account_text":`...)
-	b = append(wire.JSONText(b, m.AccountText), ',')
-	b = append(b, `"client_order_text":`...)
-	b = append(wire.JSONText(b, m.ClientOrderText), ',')
-	b = append(b, `"cluster":`...)
-	b = append(wire.JSONText(b, m.Cluster), ',')
 	return wire.JSONClose(b, '}')
 }
 

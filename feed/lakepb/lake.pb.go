@@ -154,8 +154,10 @@ type FindResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Findings *storagepb.Findings    `protobuf:"bytes,1,opt,name=findings,proto3" json:"findings,omitempty"`
 	// The lake was searched up to here.
-	Through       uint64 `protobuf:"varint,2,opt,name=through,proto3" json:"through,omitempty"`
-	History       string `protobuf:"bytes,3,opt,name=history,proto3" json:"history,omitempty"`
+	Through uint64 `protobuf:"varint,2,opt,name=through,proto3" json:"through,omitempty"`
+	History string `protobuf:"bytes,3,opt,name=history,proto3" json:"history,omitempty"`
+	// No record of the lake is later, in Unix nanoseconds.
+	LastTime      int64 `protobuf:"varint,4,opt,name=last_time,json=lastTime,proto3" json:"last_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -209,6 +211,13 @@ func (x *FindResponse) GetHistory() string {
 		return x.History
 	}
 	return ""
+}
+
+func (x *FindResponse) GetLastTime() int64 {
+	if x != nil {
+		return x.LastTime
+	}
+	return 0
 }
 
 type DescribeRequest struct {
@@ -378,11 +387,12 @@ const file_feed_lakepb_lake_proto_rawDesc = "" +
 	"\x04lake\x18\x01 \x01(\v2\x1f.countinghouse.lake.v1.LakeNameR\x04lake\x129\n" +
 	"\x05query\x18\x02 \x01(\v2#.countinghouse.storage.v1.FindQueryR\x05query\x12\x19\n" +
 	"\bmore_ids\x18\x03 \x03(\x04R\amoreIds\x12\x18\n" +
-	"\athrough\x18\x04 \x01(\x04R\athrough\"\x82\x01\n" +
+	"\athrough\x18\x04 \x01(\x04R\athrough\"\x9f\x01\n" +
 	"\fFindResponse\x12>\n" +
 	"\bfindings\x18\x01 \x01(\v2\".countinghouse.storage.v1.FindingsR\bfindings\x12\x18\n" +
 	"\athrough\x18\x02 \x01(\x04R\athrough\x12\x18\n" +
-	"\ahistory\x18\x03 \x01(\tR\ahistory\"\x97\x01\n" +
+	"\ahistory\x18\x03 \x01(\tR\ahistory\x12\x1b\n" +
+	"\tlast_time\x18\x04 \x01(\x03R\blastTime\"\x97\x01\n" +
 	"\x0fDescribeRequest\x123\n" +
 	"\x04lake\x18\x01 \x01(\v2\x1f.countinghouse.lake.v1.LakeNameR\x04lake\x12\x18\n" +
 	"\x06stream\x18\x02 \x01(\tH\x00R\x06stream\x12\x12\n" +

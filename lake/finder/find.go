@@ -60,7 +60,7 @@ func (s *Server) Find(ctx context.Context, req *lakepb.FindRequest) (*lakepb.Fin
 	var out *lakepb.FindResponse
 	err = s.read(ctx, need{name: req.Lake, through: req.Through}, func(r *reading) error {
 		found, err := newSearch(r, queries).run(ctx)
-		out = &lakepb.FindResponse{Findings: found, Through: r.through, History: string(r.history)}
+		out = &lakepb.FindResponse{Findings: found, Through: r.through, History: string(r.history), LastTime: r.lastTime}
 		return err
 	})
 	return out, err

@@ -7,6 +7,7 @@ package finder
 import (
 	"context"
 	"errors"
+	"math"
 	"runtime"
 	"sync"
 	"time"
@@ -70,6 +71,7 @@ type listing struct {
 	through   uint64
 	history   lineage.Name
 	id        string
+	lastTime  int64
 	taken     time.Time
 }
 
@@ -104,7 +106,20 @@ func (k *lister) list(ctx context.Context, l *warehouse.Lake, willDo func(*listi
 		return nil, err
 	}
 	k.last = &listing{Lake: l, manifests: c.Manifests(), through: c.Through, history: c.History, id: c.ID, taken: time.Now()}
+	k.last.lastTime = lastTime(k.last.manifests)
 	return k.last, nil
+}
+
+// lastTime returns a time after which no file has a record.
+func lastTime(all warehouse.Manifests) (last int64) {
+	for _, m := range all {
+		_, high, isKnown := m.Range("time_ns")
+		if !isKnown {
+			return math.MaxInt64
+		}
+		last = max(last, high)
+	}
+	return last
 }
 
 // need says what a call needs of a lake.

@@ -141,9 +141,14 @@ func (p *Reader) Terms(r *record.Record) (instrument record.Symbol, t Terms, com
 	return instrument, Terms{f[0], f[1], f[2], f[3], f[4], f[5], Origin{f[6], f[7] == byOptions}, f[8], f[9]}, err == nil
 }
 
+// Shelf has the records of the account stream. A *client.Client is one.
+type Shelf interface {
+	Get(ctx context.Context, stream record.Symbol, key client.ByID, from client.Replica, yield client.Yield) error
+}
+
 // Find returns an instrument's newest terms. They are zero if its first listing says all.
 // Unless globalSeq is 0, they need only be as new as that record, which is cheaper.
-func Find(ctx context.Context, c *client.Client, instrument record.Symbol, globalSeq uint64) (newest Terms, err error) {
+func Find(ctx context.Context, c Shelf, instrument record.Symbol, globalSeq uint64) (newest Terms, err error) {
 	var pieces Reader
 	err = each(ctx, c, client.ByID{Account: termsKey(instrument), AsOf: globalSeq}, func(r *record.Record) {
 		if of, t, complete := pieces.Terms(r); complete && of == instrument {
@@ -155,7 +160,7 @@ func Find(ctx context.Context, c *client.Client, instrument record.Symbol, globa
 
 // Start returns the seq of the account stream at which the last catalog begins that was complete at a position. It
 // returns 0 if the shards have none.
-func Start(ctx context.Context, c *client.Client, globalSeq uint64) (seq uint64, err error) {
+func Start(ctx context.Context, c Shelf, globalSeq uint64) (seq uint64, err error) {
 	err = each(ctx, c, client.ByID{Account: restatedKey, AsOf: max(globalSeq, 1)}, func(r *record.Record) {
 		if r.GlobalSeq <= globalSeq {
 			seq = max(seq, RestatedFrom(r))
@@ -165,7 +170,7 @@ func Start(ctx context.Context, c *client.Client, globalSeq uint64) (seq uint64,
 }
 
 // Opening returns the first record that the shards have of an account's owner, or nil if it has none.
-func Opening(ctx context.Context, c *client.Client, account uint64) (first *record.Record, err error) {
+func Opening(ctx context.Context, c Shelf, account uint64) (first *record.Record, err error) {
 	err = each(ctx, c, client.ByID{Account: account}, func(r *record.Record) {
 		if _, _, owns := OwnerOf(r); owns && first == nil {
 			first = new(*r)
@@ -175,7 +180,7 @@ func Opening(ctx context.Context, c *client.Client, account uint64) (first *reco
 }
 
 // each yields the records of the account stream that have a key. What was trimmed of the catalog has been restated.
-func each(ctx context.Context, c *client.Client, key client.ByID, yield func(*record.Record)) error {
+func each(ctx context.Context, c Shelf, key client.ByID, yield func(*record.Record)) error {
 	err := c.Get(ctx, accounts, key, client.Replica{}, func(rs []record.Record) error {
 		for i := range rs {
 			yield(&rs[i])

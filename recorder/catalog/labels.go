@@ -9,7 +9,6 @@ import (
 	"strconv"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // IDKind says what an id names. Its letters are part of the format.
@@ -82,7 +81,7 @@ func LabelNumber(value record.Symbol) (number uint64) {
 }
 
 // FindLabel returns a label's number, and whether the catalog has that label.
-func FindLabel(ctx context.Context, c *client.Client, l Label) (number uint64, isStated bool, err error) {
+func FindLabel(ctx context.Context, c Shelf, l Label) (number uint64, isStated bool, err error) {
 	r, err := Opening(ctx, c, l.Key())
 	if r == nil || err != nil {
 		return 0, false, err

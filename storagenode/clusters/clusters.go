@@ -32,12 +32,20 @@ type Cluster struct {
 	Exchange string `json:"exchange,omitempty"`
 	// End tells the feed where a cluster without shards has ended, if the feed cannot read the lake.
 	End End `json:"end,omitzero"`
-	// SQLOnly leaves the cluster out of the feed.
+	// SQLOnly leaves the cluster out of the feed. Lookups still find the trades of imports.
 	SQLOnly bool `json:"sqlOnly,omitempty"`
 }
 
 // HasEnded reports whether only the cluster's lake is left.
 func (c Cluster) HasEnded() bool { return c.Shards == "" }
+
+// ImportsName is the name of the cluster that takes imported trades. Further ones add a hyphen and a word to it.
+const ImportsName = "history"
+
+// IsForImports reports whether the cluster has a name that is reserved for imported trades.
+func (c Cluster) IsForImports() bool {
+	return c.Name == ImportsName || strings.HasPrefix(c.Name, ImportsName+"-")
+}
 
 // LakeDir returns the directory of the lake, or "" if that is in a bucket.
 func (c Cluster) LakeDir() string {

@@ -81,7 +81,7 @@ func (j *job) loadLocal(ctx context.Context, calls pb.SidecarServer, shards, lak
 	if err != nil && !errors.Is(err, lakehead.ErrUnfinished) { // the first export was interrupted, and the feed has all
 		return err
 	}
-	events, err := feed.OfShards(shards, nil, log)
+	events, err := feed.OfShards(shards, "", nil, log)
 	if err != nil {
 		return err
 	}

@@ -1,14 +1,14 @@
 package engine
 
-import "strings"
+import "github.com/countinghouse/countinghouse/storagenode/clusters"
 
 // ImportEngine is the usual name of a cluster of imported trades.
-const ImportEngine = "history"
+const ImportEngine = clusters.ImportsName
 
 // ImportLedger is the account and the asset of the balances in whose data the importer lists its files.
 const ImportLedger = "import"
 
 // IsForImports reports whether an engine's name is one of those that are reserved for imported trades.
 func IsForImports(name string) bool {
-	return name == ImportEngine || strings.HasPrefix(name, ImportEngine+"-")
+	return clusters.Cluster{Name: name}.IsForImports()
 }

@@ -51,6 +51,9 @@ var access = identity.Access{
 	feedpb.Lookups_Fills_FullMethodName:       everybody,
 	feedpb.Lookups_Trades_FullMethodName:      everybody,
 	feedpb.Lookups_OrderEvents_FullMethodName: everybody,
+	feedpb.Lookups_Transfers_FullMethodName:   everybody,
+	feedpb.Lookups_OrderStates_FullMethodName: everybody,
+	feedpb.Lookups_Ask_FullMethodName:         everybody,
 
 	recorderpb.Sites_Status_FullMethodName:  {identity.Exchange, identity.Operator, identity.Reader},
 	recorderpb.Sites_Read_FullMethodName:    {identity.Exchange, identity.Operator, identity.Reader},
@@ -78,7 +81,7 @@ type server struct {
 	front   Front
 	healthy *health.Server
 	storage *client.Client
-	lake *feed.LakeServer
+	lake    *feed.LakeServer
 	tls     *identity.Source // nil for none
 	log     *slog.Logger
 

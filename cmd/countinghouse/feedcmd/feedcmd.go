@@ -21,7 +21,7 @@ import (
 
 type flags struct {
 	clusters, tlsDir string
-	lakeServer string
+	lakeServer       string
 	grantAll         bool
 	listen           map[string]*string // by flag
 	users            localuser.Users

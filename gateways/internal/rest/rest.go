@@ -46,6 +46,8 @@ var routes = map[string]string{
 	"Lookups.Fills":                "GET /v1/fills",
 	"Lookups.Trades":               "GET /v1/trades",
 	"Lookups.OrderEvents":          "GET /v1/order-events",
+	"Lookups.Transfers":            "GET /v1/transfers",
+	"Lookups.OrderStates":          "GET /v1/order-states",
 	"Sidecar.Publish":              "POST /v1/publish",
 	"Sidecar.List":                 "POST /v1/list",
 	"Sidecar.GetStatus":            "GET /v1/status",

@@ -84,6 +84,14 @@ func (t *Texts) after(size int) int {
 	return min(4*size, blockBytesMax)
 }
 
+// Expect makes strings of n bytes in all come from one block.
+func (t *Texts) Expect(n int) {
+	if n > t.block.Cap()-t.block.Len() {
+		t.block.Reset()
+		t.block.Grow(n)
+	}
+}
+
 // String returns a copy of b.
 func (t *Texts) String(b []byte) string {
 	if len(b) > t.block.Cap()-t.block.Len() {

@@ -50,7 +50,9 @@ func (s *serving) bind(cmd *cobra.Command) {
 	fs.DurationVar(&s.statementTimeout, "statement-timeout", 5*time.Minute, "`time` after which a client's query ends, unless it asks for more")
 }
 
-func (s *serving) wanted() bool { return s.pgListen != "" || s.flightListen != "" || s.lookupListen != "" }
+func (s *serving) wanted() bool {
+	return s.pgListen != "" || s.flightListen != "" || s.lookupListen != ""
+}
 
 func (s *serving) check() error {
 	switch {

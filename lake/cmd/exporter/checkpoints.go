@@ -5,8 +5,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/feed/lakepb"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/lake/finder"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/lake/finder"
 	"github.com/countinghouse/countinghouse/lake/trim"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
