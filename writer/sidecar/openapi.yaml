@@ -114,10 +114,10 @@ paths:
             parameters:
                 - name: account
                   in: query
+                  description: Give this or accountText.
                   schema:
                     type: string
                     pattern: '^[0-9]+$'
-                  description: Give this or accountText.
                 - name: accountText
                   in: query
                   schema:
@@ -149,6 +149,15 @@ paths:
                     type: array
                     items:
                         type: string
+                - name: since
+                  in: query
+                  description: Only events from this time on, and before until; 0 for no bound. A URL also takes a date, or a time such as 2026-01-02T15:04:05Z.
+                  schema:
+                    type: string
+                - name: until
+                  in: query
+                  schema:
+                    type: string
             responses:
                 "200":
                     description: OK
@@ -232,6 +241,78 @@ paths:
                     type: array
                     items:
                         type: string
+                - name: since
+                  in: query
+                  schema:
+                    type: string
+                - name: until
+                  in: query
+                  schema:
+                    type: string
+            responses:
+                "200":
+                    description: OK
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/FeedPage'
+                default:
+                    description: Default error response
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/Status'
+    /v1/order-states:
+        get:
+            tags:
+                - Lookups
+            description: OrderStates says how the orders of an account stand, or those with an id.
+            operationId: Lookups_OrderStates
+            parameters:
+                - name: account
+                  in: query
+                  schema:
+                    type: string
+                - name: orderId
+                  in: query
+                  schema:
+                    type: string
+                - name: instrument
+                  in: query
+                  schema:
+                    type: string
+                - name: limit
+                  in: query
+                  schema:
+                    type: integer
+                    format: uint32
+                - name: before
+                  in: query
+                  schema:
+                    type: string
+                - name: clusters
+                  in: query
+                  schema:
+                    type: array
+                    items:
+                        type: string
+                - name: since
+                  in: query
+                  schema:
+                    type: string
+                - name: until
+                  in: query
+                  schema:
+                    type: string
+                - name: clientOrderId
+                  in: query
+                  schema:
+                    type: string
+                - name: open
+                  in: query
+                  description: Only the open and the waiting orders.
+                  schema:
+                    type: boolean
             responses:
                 "200":
                     description: OK
@@ -312,7 +393,9 @@ paths:
         get:
             tags:
                 - Lookups
-            description: Trades finds the trades with an id, and their busts. An id may repeat, so there can be several.
+            description: |-
+                Trades finds the trades with an id, and their busts. An id may repeat, so there can be several.
+                 With an instrument and no id, it finds the trades of that market.
             operationId: Lookups_Trades
             parameters:
                 - name: tradeId
@@ -351,6 +434,65 @@ paths:
                     type: array
                     items:
                         type: string
+                - name: since
+                  in: query
+                  schema:
+                    type: string
+                - name: until
+                  in: query
+                  schema:
+                    type: string
+            responses:
+                "200":
+                    description: OK
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/FeedPage'
+                default:
+                    description: Default error response
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/Status'
+    /v1/transfers:
+        get:
+            tags:
+                - Lookups
+            description: Transfers finds the deposits, withdrawals and adjustments of an account.
+            operationId: Lookups_Transfers
+            parameters:
+                - name: account
+                  in: query
+                  schema:
+                    type: string
+                - name: accountText
+                  in: query
+                  schema:
+                    type: string
+                - name: limit
+                  in: query
+                  schema:
+                    type: integer
+                    format: uint32
+                - name: before
+                  in: query
+                  schema:
+                    type: string
+                - name: clusters
+                  in: query
+                  schema:
+                    type: array
+                    items:
+                        type: string
+                - name: since
+                  in: query
+                  schema:
+                    type: string
+                - name: until
+                  in: query
+                  schema:
+                    type: string
             responses:
                 "200":
                     description: OK
@@ -859,7 +1001,7 @@ components:
                     description: 'For a trade: the bust that has undone it, if there is one.'
                 bustIsDoubtful:
                     type: boolean
-                    description: The bust may mean a trimmed trade with the same id instead. Only SQL can tell.
+                    description: 'Only a server of v0.8 sets it: the bust may mean a trimmed trade with the same id instead.'
                 cluster:
                     type: string
                     description: Only in the common feed.
@@ -975,6 +1117,125 @@ components:
                 displayQuantity:
                     type: string
             required: [orderId, clientOrderId, clientOrderText, account, side, offset, price, kind, timeInForce, trigger, triggerPrice, validUntil, frozenMargin, frozenFee, forced, orderText, accountText, quantity, displayQuantity]
+        FeedOrderState:
+            type: object
+            properties:
+                orderId:
+                    type: string
+                instrument:
+                    type: string
+                account:
+                    type: string
+                clientOrderId:
+                    type: string
+                    description: The exchange's amends may change it.
+                side:
+                    enum:
+                        - SIDE_UNSPECIFIED
+                        - SIDE_BUY
+                        - SIDE_SELL
+                    type: string
+                    format: enum
+                price:
+                    type: string
+                quantity:
+                    type: string
+                    description: As it was entered. After an amend, what had been filled and what the amend has left.
+                filledQuantity:
+                    type: string
+                    description: It includes trades that were busted, because a bust gives an order nothing back.
+                remainingQuantity:
+                    type: string
+                averagePrice:
+                    type: string
+                    description: Of filled_quantity, rounded to 12 decimals. Empty without a fill.
+                status:
+                    type: string
+                    description: |-
+                        "open" in the book; "waiting" for its trigger, or for the next trading day; "filled"; or "cancelled", also for the rest of a market,
+                         IOC or FOK order. Empty if your own engine has left out the side, price or quantity that would tell.
+                time:
+                    type: string
+                    pattern: '^-?[0-9]+$'
+                    description: Of the event that entered the order.
+                globalSeq:
+                    type: string
+                    pattern: '^[0-9]+$'
+                queueSeq:
+                    type: string
+                    pattern: '^[0-9]+$'
+                    description: Of the event that put an open order at the back of its queue. At one price, the lowest trades first.
+                remainingVolume:
+                    type: string
+                    pattern: '^-?[0-9]+$'
+                    description: remaining_quantity in lots; 0 unless that is a whole number of them.
+                kind:
+                    enum:
+                        - KIND_UNSPECIFIED
+                        - KIND_LIMIT
+                        - KIND_MARKET
+                        - KIND_POST_ONLY
+                    type: string
+                    description: These are as the order was entered.
+                    format: enum
+                timeInForce:
+                    enum:
+                        - TIME_IN_FORCE_UNSPECIFIED
+                        - TIME_IN_FORCE_GFD
+                        - TIME_IN_FORCE_IOC
+                        - TIME_IN_FORCE_FOK
+                        - TIME_IN_FORCE_GTC
+                        - TIME_IN_FORCE_GTD
+                    type: string
+                    format: enum
+                offset:
+                    enum:
+                        - OFFSET_UNSPECIFIED
+                        - OFFSET_OPEN
+                        - OFFSET_CLOSE
+                        - OFFSET_CLOSE_TODAY
+                        - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
+                    type: string
+                    format: enum
+                trigger:
+                    enum:
+                        - TRIGGER_UNSPECIFIED
+                        - TRIGGER_RISE
+                        - TRIGGER_FALL
+                    type: string
+                    format: enum
+                triggerPrice:
+                    type: string
+                validUntil:
+                    type: integer
+                    format: uint32
+                displayQuantity:
+                    type: string
+                fields:
+                    type: object
+                    additionalProperties:
+                        type: string
+                    description: Traders do not get these two.
+                data:
+                    type: string
+                    format: byte
+                orderText:
+                    type: string
+                accountText:
+                    type: string
+                clientOrderText:
+                    type: string
+                cluster:
+                    type: string
+                    description: Only in the common feed.
+            description: |-
+                OrderState says how an order stands. Its decimals have no trailing zeros.
+                 Here and below, an id is the digits of its number, or its text if it was given no number. A field that ends in _text is set only
+                 for an id that was given both.
+            required: [orderId, instrument, account, clientOrderId, side, price, quantity, filledQuantity, remainingQuantity, averagePrice, status, time, globalSeq, queueSeq, remainingVolume, kind, timeInForce, offset, trigger, triggerPrice, validUntil, displayQuantity, fields, data, orderText, accountText, clientOrderText, cluster]
         FeedOther:
             type: object
             properties:
@@ -1009,12 +1270,17 @@ components:
                     type: array
                     items:
                         $ref: '#/components/schemas/FeedTrimmed'
-                    description: Set if this page may lack events that only the lake has.
+                    description: Only a server of v0.8 sets it.
                 omission:
                     type: string
                     description: If set, it tells a person what else this page may lack, and how to get that.
-            description: Page is a part of a lookup's answer. Nothing was found only if all three fields are empty.
-            required: [found, next, trimmed, omission]
+                orders:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/FeedOrderState'
+                    description: OrderStates gives these in place of found, the newest entry first.
+            description: Page is a part of a lookup's answer. Nothing was found only if all its fields are empty.
+            required: [found, next, trimmed, omission, orders]
         FeedRejection:
             type: object
             properties:
@@ -1336,7 +1602,7 @@ components:
                 cluster:
                     type: string
                     description: Only in the common feed.
-            description: Trimmed says from when on an answer is whole. SQL has the earlier events.
+            description: Trimmed says from when on the answer of a server of v0.8 is whole.
             required: [globalSeq, time, lake, cluster]
         SidecarAccountOpened:
             type: object
@@ -2107,9 +2373,9 @@ tags:
     - name: Feed
     - name: Lookups
       description: |-
-        Lookups finds events by an id, the newest first. Every server of the feed serves it, and a trader finds what the feed
-         would give it. An answer has all that was durable when the call began. If a part cannot be searched, the call fails:
-         call again after UNAVAILABLE and RESOURCE_EXHAUSTED.
+        Lookups serves a venue's own pages. Its lists have the newest first. Every server of the feed serves it, and a trader finds what the
+         feed would give it. An answer has all that was durable when the call began, from the shards, the lake, imports and ended clusters.
+         If a part cannot be searched, the call fails: call again after UNAVAILABLE and RESOURCE_EXHAUSTED.
 
          Give an id as a number or as a text. If your own engine has given both, either finds it, or the text is refused.
     - name: Sidecar
