@@ -236,7 +236,7 @@ CREATE OR REPLACE MACRO postgres.ident_pattern() AS '"(?:[^"]|"")+"|[\pL_][\pL\d
 CREATE OR REPLACE MACRO postgres.parse_ident(name) AS
   CASE WHEN NOT regexp_full_match(name, replace('\s*(I)\s*(\.\s*(I)\s*)*', 'I', postgres.ident_pattern())) THEN error('"' || name || '" is no identifier')
   ELSE [if(#part[1] = '"', replace(#part[2:-2], '""', '"'), lower(#part)) for #part in regexp_extract_all(name, postgres.ident_pattern())] END;
-CREATE OR REPLACE MACRO postgres.quote_literal(x) AS '''' || replace(x::VARCHAR, '''', '''''') || '''';
+CREATE OR REPLACE MACRO postgres.quote_literal(x) AS CASE WHEN x IS NOT NULL THEN internal_for_format('%L', x::VARCHAR) END;
 CREATE OR REPLACE MACRO postgres.array_lower(list, dimension) AS CASE WHEN len(list) > 0 THEN 1 END;
 CREATE OR REPLACE MACRO postgres.array_upper(list, dimension) AS CASE WHEN len(list) > 0 THEN len(list) END;
 CREATE OR REPLACE MACRO postgres.array_to_string(list, separator) AS coalesce(list_aggregate([#x::VARCHAR for #x in list], 'string_agg', separator), CASE WHEN list IS NOT NULL THEN '' END);

@@ -5,11 +5,12 @@ SELECT time, internal_note('A', topic, piece, global_seq) AS author, internal_no
 FROM internal_notes() WHERE topic IN ('A', 'C', 'V', 'R') GROUP BY time, first_global_seq, last_global_seq;
 
 -- Each rejected request as its sender stated it, or a count of them. The fields are those of record.Rejection.
--- Ids have the types that they have in the tables. An id that does not fit names nothing, and is null.
+-- Ids have the types that they have in the tables. An id that does not fit names nothing, and is null. So is a client's text while all orders have numbers.
 CREATE OR REPLACE TEMP MACRO internal_rejections() AS TABLE
 SELECT time, nullif(f[4], '') AS instrument, try(cast_to_type(f[5], like_account)) AS account, nullif(f[1], '') AS request, nullif(f[2], '') AS cause,
        coalesce(try_cast(f[3] AS BIGINT), 1) AS requests, f[3] <> '' AS only_counted,
-       try(cast_to_type(f[6], like_order)) AS order_id, try_cast(f[7] AS UBIGINT) AS client_order_id,
+       try(cast_to_type(f[6], like_order)) AS order_id,
+       {{if not (.IsText "client_order_id")}}if(try_cast(f[7] AS UBIGINT) >> 63 = 1 AND f[15] NOT IN ('', f[7]), NULL, try_cast(f[7] AS UBIGINT)){{else}}try_cast(f[7] AS UBIGINT){{end}} AS client_order_id,
        coalesce(nullif(array_to_string(f[15:], ' '), ''), internal_client_text(try_cast(f[7] AS UBIGINT))) AS client_order_text,
        nullif(f[8], '') AS side, nullif(f[9], '') AS position_effect, nullif(f[10], '') AS kind, nullif(f[11], '') AS time_in_force,
        try_cast(f[13] AS DECIMAL(38, 12)) AS price, try_cast(f[12] AS BIGINT) AS volume, try_cast(f[14] AS DECIMAL(38, 12)) AS trigger_price,

@@ -29,7 +29,7 @@ emptied AS (
          arg_max(event, global_seq) = 'amend' OR NOT (is_market OR is_immediate) AS may_rest
 {{- else}}
          arg_max(side, global_seq) AS last_side, arg_max(price, global_seq) AS last_price, arg_max(volume, global_seq) AS last_size, last_size AS last_volume,
-         max(global_seq) AS since, arg_max(event = 'cancel' OR begins AND trigger IS NOT NULL, global_seq) FILTER (event <> 'amend') AS waits,
+         arg_max(client_order_id, global_seq) AS last_client, max(global_seq) AS since, arg_max(event = 'cancel' OR begins AND trigger IS NOT NULL, global_seq) FILTER (event <> 'amend') AS waits,
          arg_max(NOT begins OR kind <> 'market' AND time_in_force NOT IN ('IOC', 'FOK'), global_seq) FILTER (event <> 'amend') AS may_rest
 {{- end}}
   FROM (SELECT *, event = 'insert' AS begins, {{$size}} AS size FROM temp.main.stored_order_events WHERE {{$read}}) LEFT JOIN emptied USING (instrument)
@@ -40,7 +40,7 @@ emptied AS (
   UNION ALL SELECT instrument, maker_order_id, volume, {{$size}}, false, global_seq FROM temp.main.stored_trades WHERE {{$read}}
   UNION ALL SELECT instrument, taker_order_id, volume, {{$size}}, false, global_seq FROM temp.main.stored_trades WHERE {{$read}}
 ), open_orders AS (
-  SELECT o.instrument, o.order_id, first_seq, queued, slice, waits, last_side AS side, last_price AS price, last_size - coalesce(sum(size), 0) AS left_size,
+  SELECT o.instrument, o.order_id, first_seq, queued, slice, waits,{{if not .Foreign}} any_value(last_client) AS last_client,{{end}} last_side AS side, last_price AS price, last_size - coalesce(sum(size), 0) AS left_size,
          if(count(volume) < count(global_seq), NULL, last_volume - coalesce(sum(volume), 0)) AS left_volume
   FROM orders o LEFT JOIN taken t ON t.instrument = o.instrument AND t.order_id = o.order_id AND global_seq > since
   WHERE if(waits, {{$waiting}}, may_rest)
@@ -50,7 +50,7 @@ emptied AS (
 {{- end}}
 
 -- The orders that rested in the books at a time, and on request those that waited to enter them. Who sent an order, and on which terms,
--- comes from its insert, or else from its first event. On our exchange, each new slice of an iceberg joins the back of the queue.
+-- comes from its insert, or else from its first event. On our exchange, an amend may give another client's id, and each new slice of an iceberg joins the back of the queue.
 CREATE OR REPLACE TEMP MACRO orders_at(moment := 'infinity', waiting := false) AS TABLE
 {{- $read := "time <= as_moment(moment)"}}{{if not .Foreign}}{{$read = print $read " AND global_seq >= if(waiting, 0, last_settled(as_moment(moment)))"}}{{end}}
 WITH {{template "open orders" .For "orders_at"}}
@@ -67,7 +67,7 @@ WITH {{template "open orders" .For "orders_at"}}
   SELECT order_id, client_order_id, any_value(client_order_text) AS long_text FROM temp.main.stored_order_names SEMI JOIN open_orders USING (order_id) GROUP BY ALL
 )
 {{- end}}, described AS (
-  SELECT e.* REPLACE (o.side AS side, o.price AS price), waits, queued, CAST(left_volume AS BIGINT) AS left_volume,
+  SELECT e.* REPLACE (o.side AS side, o.price AS price{{if not .Foreign}}, last_client AS client_order_id{{end}}), waits, queued, CAST(left_volume AS BIGINT) AS left_volume,
          {{if .AsSent}}internal_shown_quantity(left_size){{else if .Foreign}}internal_quantity(left_volume, internal_lot(o.instrument)){{else}}internal_own_quantity(left_volume, o.instrument){{end}} AS remaining_quantity
   FROM open_orders o JOIN (FROM temp.main.stored_order_events WHERE {{$read}}) e ON e.instrument = o.instrument AND global_seq = first_seq
 )

@@ -197,7 +197,7 @@ func TestTheCommonView(t *testing.T) {
 			countTrades + " where cluster not in ('late', 'a')":                                                                 "3",
 			countTrades + " where volume = 1 and cluster in ('a', 'b', 'c', 'd', 'e', 'f', 'coin-m')":                           "3",
 			countTrades + " join terms using (cluster, instrument) where cluster = 'coin-m'":                                    "3",
-			countTrades + " t left join busts using (cluster, trade_id) where t.cluster = 'coin-m'":                             "3",
+			countTrades + " t left join public.busts using (cluster, trade_id) where t.cluster = 'coin-m'":                      "3",
 			"with t as (from trades) select count(*)::text from t a, t b where a.cluster = 'coin-m' and b.cluster = 'coin-m'":   "9",
 			"select currency from bars('1m') where cluster = 'coin-m' order by time limit 1":                                    "BTC",
 			"select s.currency from trades t, statement(t.taker_account) s where t.cluster = 'coin-m' and s.cluster = 'coin-m'": "BTC",

@@ -27,6 +27,11 @@ var equalities, negations = []string{"=", "==", "<>", "!="}, []string{"<>", "!="
 // comparisonsOf returns the comparisons of some columns with one literal, parameter, cast or call.
 func comparisonsOf(tokens []sqltext.Token, isWanted func(column string) bool) (all []comparison) {
 	for i, t := range tokens {
+		for _, column := range columnsAfterIn(tokens[i:]) {
+			if isWanted(column) {
+				all = append(all, comparison{column: column, value: tokens[i : i+1]})
+			}
+		}
 		if t.Name() == "" || !isWanted(t.Name()) {
 			continue
 		}
@@ -39,6 +44,22 @@ func comparisonsOf(tokens []sqltext.Token, isWanted func(column string) bool) (a
 		}
 	}
 	return all
+}
+
+// columnsAfterIn returns the columns if some tokens begin like 7 IN (a, t.b).
+func columnsAfterIn(tokens []sqltext.Token) (columns []string) {
+	if len(tokens) < 3 || !literal(tokens[0]) || !tokens[1].Is("in") || !tokens[2].Is("(") {
+		return nil
+	}
+	for i := 3; i+1 < len(tokens) && tokens[i].Name() != "" && has(tokens[i-1:i], "(", ",", "."); i += 2 {
+		switch next := tokens[i+1]; {
+		case next.Is(","), next.Is(")"):
+			columns = append(columns, tokens[i].Name())
+		case !next.Is("."):
+			return columns
+		}
+	}
+	return columns
 }
 
 // valuesAfter returns what the tokens after a column compare it with.
@@ -171,6 +192,9 @@ func spellsNumber(text string) bool {
 	return err == nil
 }
 
+// asksForNone reports whether an id is compared with the number 0, which up to v0.8 stood for none.
+func (c comparison) asksForNone() bool { return c.value[0].Text == "0" && !c.isNegated }
+
 // quoteIDs makes texts of the numbers that ids are compared with. DuckDB gives such a literal the type of the column. It would
 // rather convert a column of texts, and fail at the first that is no number.
 func quoteIDs(tokens []sqltext.Token) {
@@ -178,7 +202,7 @@ func quoteIDs(tokens []sqltext.Token) {
 		t := &c.value[0]
 		_, err := strconv.ParseInt(t.Text, 10, 64)
 		fitsColumn := err == nil || idKindOf[c.column] == clientID
-		if t.Kind == sqltext.Number && isPlainNumber(t.Text) && fitsColumn {
+		if t.Kind == sqltext.Number && isPlainNumber(t.Text) && fitsColumn && !c.asksForNone() {
 			t.Kind, t.Text = sqltext.String, quote(t.Text)
 		}
 	}
@@ -257,6 +281,8 @@ func (k comparisonCheck) id(c comparison) error {
 			fmt.Sprintf("Compare it with the number. To find that, select %s where %s has the text.", c.column, textColumn(c.column)))
 	case text == zeroText && !k.shownForms(kind).has(asText|asZero) && !c.isNegated:
 		return refuse("no "+c.column+" is 0: one that was left out is null", "Write "+c.column+" IS NULL.")
+	case isText && c.asksForNone():
+		return refuse("a "+c.column+" that was left out is null, not 0", "Write "+c.column+" IS NULL, or '0' in quotes for an id that was sent so.")
 	case isText && c.value[0].Is(kind.numberFunction()):
 		return refuse(c.column+" has the text that was sent", "Compare it with the text itself, without "+kind.numberFunction()+".")
 	case kind == clientID && isKnown && k.missesLongClient(text):

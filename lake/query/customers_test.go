@@ -19,6 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
+	"github.com/countinghouse/countinghouse/lake/internal/corrected"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/record/clientid"
@@ -455,4 +456,29 @@ func TestTheQueuesOfOurExchangeAreItsOwn(t *testing.T) {
 	query := "select i, order_id, remaining, rank() over (partition by i, side, price order by queue_seq) as place from unnest(" + list(moments) + ") with ordinality m(moment, i), orders_at(moment)"
 	m := &model{expected: map[string][]row{query: queues}}
 	m.check(t, "shards", openEngine(t, Config{Client: shards.Client}), "")
+}
+
+func TestClientsOfOurExchangeSeeTheirOwnIDs(t *testing.T) {
+	long.Scenario(t)
+	v := openOwnVenue(1)
+	terms := &v.terms[slices.IndexFunc(v.terms, func(terms order.Instrument) bool { return !terms.Paired() })]
+	enter := func(account uint64, side record.Side, volume int64) uint64 {
+		o := core.NewOrder{Instrument: terms.Symbol, Account: account, ClientOrderID: account, Side: side, Offset: record.Open, Price: middleOf(terms), Volume: volume}
+		return v.Submit(v.tick(), &o).OrderID
+	}
+	resting := enter(1, record.Buy, 9)
+	enter(2, record.Sell, 1)
+	shown := func(records []record.Record) *Conn {
+		shards := laketest.StartShards(t, 1)
+		shards.Store(t, records)
+		return connectTo(t, Config{Client: shards.Client})
+	}
+	expect(t, shown(corrected.Append(v.memory.Records())), map[string]string{
+		"select client_order_id, client_order_text from rejections where not only_counted": "it's  mine",
+	})
+
+	const name = "the name of an amend"
+	number, _ := clientid.Of(name)
+	v.Amend(v.tick(), &core.AmendOrder{Instrument: terms.Symbol, Account: 1, OrderID: resting, ClientOrderID: number, Name: name, Volume: 5})
+	expect(t, shown(v.memory.Records()), map[string]string{"select client_order_id, remaining from orders_at()": name + " 4"})
 }

@@ -70,7 +70,7 @@ func replace(t *testing.T, location string, content []byte) {
 
 // outcome returns all rows of a query in one text, or its error.
 func outcome(t *testing.T, c *Conn, query string) (string, error) {
-	s, err := c.Prepare(t.Context(), "select coalesce(string_agg(r::text, ';' order by r::text), '') from ("+query+") r", nil)
+	s, err := c.Prepare(t.Context(), "select coalesce(string_agg(to_json(r), ';' order by to_json(r)), '') from ("+query+") r", nil)
 	if err != nil {
 		return "", err
 	}

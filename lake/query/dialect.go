@@ -4,6 +4,7 @@ package query
 
 import (
 	"context"
+	"encoding/json/jsontext"
 	"errors"
 	"math"
 	"slices"
@@ -138,6 +139,11 @@ func dialectFunctions() []scalar {
 		{dialect.FormatFunction, []*Type{textType, moreTexts}, textType, formats},
 		{"internal_even", []*Type{floatType}, floatType, eachFloat(math.RoundToEven)},
 		{dialect.StartFunction, []*Type{bigintType}, bigintType, starts},
+		{"internal_finite", []*Type{floatType}, floatType, finite},
+		{"internal_regexp_replace", []*Type{textType, textType, textType, textType}, textType, eachRegexp((*dialect.Regexp).Replace)},
+		{"internal_regexp_split", []*Type{textType, textType, textType, textType}, textType, eachRegexp((*dialect.Regexp).Split)},
+		{"internal_json_member", []*Type{textType, textType, textType}, textType, eachMember(func(member jsontext.Value) ([]byte, error) { return member, nil })},
+		{"internal_json_member_text", []*Type{textType, textType, textType}, textType, eachMember(dialect.JSONText)},
 	}
 	for name, convert := range dialect.Converters {
 		all = append(all, scalar{name, []*Type{textType}, textType, eachText(convert)})
@@ -173,6 +179,68 @@ func staysAsItIs(texts *Vector, rows int, of func(string) (string, error)) bool 
 		}
 	}
 	return true
+}
+
+// parsedPair is parsed for two arguments.
+func parsedPair[T any](first, second *Vector, parse func(first, second string) (T, error)) func(row int) (T, error) {
+	withFirst := parsed(first, func(a string) (func(int) (T, error), error) {
+		return parsed(second, func(b string) (T, error) { return parse(a, b) }), nil
+	})
+	return func(row int) (T, error) {
+		at, _ := withFirst(row) // it has no error
+		return at(row)
+	}
+}
+
+// eachRegexp returns the SQL function of a text, a pattern, its flags, and what to put in place of a match.
+func eachRegexp(of func(r *dialect.Regexp, text, replacement string) (string, error)) func([]Vector, int, bindings.Vector) error {
+	return func(arguments []Vector, rows int, out bindings.Vector) error {
+		regexpAt := parsedPair(&arguments[1], &arguments[2], dialect.CompileRegexp)
+		return eachRow(arguments, rows, writable(out), func(row int) error {
+			r, err := regexpAt(row)
+			if err != nil {
+				return err
+			}
+			text, err := of(r, arguments[0].lentText(row), arguments[3].lentText(row))
+			bindings.VectorAssignStringElementLen(out, bindings.IdxT(row), []byte(text))
+			return err
+		})
+	}
+}
+
+// eachMember returns the SQL function of JSON, a key, and the key's type.
+func eachMember(show func(jsontext.Value) ([]byte, error)) func([]Vector, int, bindings.Vector) error {
+	return func(arguments []Vector, rows int, out bindings.Vector) error {
+		results, keyAt := writable(out), parsedPair(&arguments[1], &arguments[2], dialect.ParseJSONKey)
+		return eachRow(arguments, rows, results, func(row int) error {
+			key, err := keyAt(row)
+			if err != nil {
+				return err
+			}
+			member, err := key.Member(arguments[0].Bytes(row))
+			if member != nil {
+				member, err = show(member)
+			}
+			if member == nil {
+				results.setNull(row)
+				return err
+			}
+			bindings.VectorAssignStringElementLen(out, bindings.IdxT(row), member)
+			return err
+		})
+	}
+}
+
+func finite(arguments []Vector, rows int, out bindings.Vector) error {
+	results := writable(out)
+	return eachRow(arguments, rows, results, func(row int) error {
+		x := At[float64](&arguments[0], row)
+		if math.IsNaN(x) || math.IsInf(x, 0) {
+			return errors.New("a result is too large, or no real number\nTo get null instead, write try(power(x, y))")
+		}
+		Slice[float64](results, rows)[row] = x
+		return nil
+	})
 }
 
 func formats(arguments []Vector, rows int, out bindings.Vector) error {

@@ -21,3 +21,15 @@ CREATE MACRO width_bucket(operand, low, high, count) AS
   internal_width_bucket(CAST(operand AS VARCHAR), CAST(low AS VARCHAR), CAST(high AS VARCHAR), CAST(count AS INTEGER));
 CREATE MACRO make_interval(years := 0, months := 0, weeks := 0, days := 0, hours := 0, mins := 0, secs := 0) AS
   to_months(CAST(12 * years + months AS INTEGER)) + to_days(CAST(7 * weeks + days AS INTEGER)) + to_hours(hours) + to_minutes(mins) + to_seconds(secs);
+
+-- DuckDB's own functions also trim other spaces than the blank, skip nulls in a list, and return NaN or Infinity.
+CREATE MACRO "trim"(string, characters := ' ') AS system.main."trim"(string, characters);
+CREATE MACRO ltrim(string, characters := ' ') AS system.main.ltrim(string, characters);
+CREATE MACRO rtrim(string, characters := ' ') AS system.main.rtrim(string, characters);
+CREATE MACRO "@>"(list1, list2) AS CASE WHEN list1 IS NOT NULL AND list_count(list2) < len(list2) THEN false ELSE list_has_all(list1, list2) END;
+CREATE MACRO "<@"(list1, list2) AS list2 @> list1;
+CREATE MACRO power(x, y) AS internal_finite(system.main.power(x, y));
+CREATE MACRO pow(x, y) AS power(x, y);
+CREATE MACRO "^"(x, y) AS power(x, y);
+CREATE MACRO exp(x) AS internal_finite(system.main.exp(x));
+CREATE MACRO acosh(x) AS internal_finite(system.main.acosh(x));

@@ -1003,8 +1003,7 @@ func (m *model) publicAnswers(middle time.Time) map[string][]row {
 	}
 	answers[every+"busts"], answers[every+"asset_entries"] = m.of(end, "undoings"), m.of(end, "asset_entries")
 	stated := latest(where(m.of(middle, "asset_entries"), func(r row) bool { return r.is("event", "balance") }), "account asset", "amount")
-	owned := where(stated, func(r row) bool { return !isZeroOrNull(r, "amount") || !isZeroOrNull(r, "locked") })
-	answers["from assets_at"+at] = each(owned, func(r row) row { return r.with(r.only("balance=amount")) })
+	answers["from assets_at"+at] = each(stated, func(r row) row { return r.with(r.only("balance=amount")) })
 	answers["select time from trades where instrument = '"+changing+"'"] = where(m.standing(), func(r row) bool { return r.is("instrument", changing) })
 	answers["from statement(text_id('"+uuid+"'))"], answers["from statement('"+uuid+"')"] = m.statement(ch.TextID(uuid)), m.statement(ch.TextID(uuid))
 	order := "order_id"

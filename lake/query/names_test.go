@@ -43,7 +43,7 @@ func TestViewsMeetNoNameOfAStatement(t *testing.T) {
 	for view, arguments := range calls {
 		hidden := slices.Clone(arguments)
 		hidden[0] = fmt.Sprintf("case when %s then %s end", allAreMine, hidden[0])
-		const rows = "select concat(count(*), list(result order by result)::text)"
+		const rows = "select concat(count(*), to_json(list(result order by result)))"
 		plain := fmt.Sprintf("%s from %s(%s) result", rows, view, strings.Join(arguments, ", "))
 		among := fmt.Sprintf("with %s %s from %s, %s(%s) result", strings.Join(with, ", "), rows, row, view, strings.Join(hidden, ", "))
 		conns := map[string]*Conn{"alone": alone}

@@ -151,6 +151,7 @@ SELECT time, instrument, day, price, final, {{template "own values" .}}, global_
 
 CREATE OR REPLACE TEMP VIEW rejections AS
 SELECT time, instrument, {{.ID "" "account"}}, request, cause, requests, only_counted, {{.ID "" "order_id"}}, {{.ID "" "client_order_id"}},
+       {{- if not (or .Foreign (.IsText "client_order_id"))}} if(client_order_id IS NULL, client_order_text, NULL) AS client_order_text,{{end}}
        side, position_effect, kind, time_in_force, price, quantity, volume, trigger_price, {{template "own values" .}}, trading_day, global_seq
 FROM internal_rejections();
 

@@ -113,13 +113,14 @@ func TestPublicHasWhatWasSent(t *testing.T) {
 		"trade 'tradeText': 't-1', 'price': '100', 'quantity': '2', 'takerSide': 'SIDE_SELL', 'makerOrderText': 'o-1', 'makerAccountText': 'alice', 'makerFee': '0.002', 'makerFeeAsset': 'BTC'",
 		"withdrawal 'accountText': 'alice', 'asset': 'BTC', 'amount': '1', 'referenceText': 'w-1'",
 		"balance 'accountText': 'alice', 'asset': 'BTC', 'total': '2'",
+		"balance 'accountText': 'bob', 'asset': 'BTC', 'total': '0'",
 	)
 	s.everywhere(replies{
 		"select trade_id, maker_account, maker_fee::float8, maker_fee_asset from trades":                                          "t-1 alice 0.002 BTC",
 		"select taker_account, taker_order_id, taker_fee, taker_fee_asset, maker_position_effect, volume from trades":             "",
 		"select sum(f.quantity) from orders o join fills f using (order_id, account)":                                             "2",
 		"select order_id, client_order_id, remaining_quantity from orders_at() where account = 'alice'":                           "o-1 my-first-order 3",
-		"select account, balance::float8 from assets_at()":                                                                        "alice 2",
+		"select account, balance::float8 from assets_at()":                                                                        "alice 2; bob 0",
 		"select event, reference from asset_entries where account = 'alice'":                                                      "withdrawal w-1; balance",
 		"select account, participant from accounts":                                                                               "alice firm",
 		"select event, order_id, fee::float8, fee_asset from order_life('o-1')":                                                   "order o-1; trade o-1 0.002 BTC",
@@ -138,6 +139,8 @@ func TestPublicHasWhatWasSent(t *testing.T) {
 		"from order_events where event = any(array['amend', 'insert'])":                                                           "refused: Write 'order'",
 		"from order_events where event like 'ins%'":                                                                               "refused: Write 'order'",
 		"select count(*) from asset_entries where event like 'withdraw%'":                                                         "1",
+		"from trades where taker_account = 0 or maker_account = 0":                                                                "refused: IS NULL",
+		"select count(*) from trades where 7 in (maker_account, taker_account) or taker_account = '0'":                            "0",
 		"from trades where trade_id > 50":                                                                                         "refused: try_cast",
 		"from asset_entries where event like '%fee'":                                                                              "refused: Each fee is in fills",
 		"from trades where maker_account = text_id('alice')":                                                                      "refused: without text_id",
@@ -156,6 +159,7 @@ func TestIDsAreNumbersUntilOneIsAText(t *testing.T) {
 		"select trade_id, typeof(trade_id), taker_account from trades order by trade_id": "9 BIGINT 7; 10 BIGINT",
 		"from trades where taker_account = '007'":                                        "refused: not a plain number",
 		"from trades where taker_account = 9223372036854775808":                          "",
+		"from trades t where 0 in (t.maker_account, taker_account)":                      "refused: IS NULL",
 		"from trades where taker_account = 0":                                            "refused: IS NULL",
 	}.check(t, "numbers", c)
 
@@ -202,7 +206,7 @@ func TestTheImportersListIsNoAccount(t *testing.T) {
 	long.Scenario(t)
 	s := openStore(t, "history")
 	s.send("trade 'tradeId': 1, 'takerAccount': 7, "+someTrade, "balance 'accountText': 'import', 'asset': 'import', 'total': '0'")
-	s.everywhere(replies{"select typeof(max(account)), (select count(*) from asset_entries) from audit_trail": "BIGINT 0"})
+	s.everywhere(replies{"select typeof(max(account)), (select count(*) from asset_entries), (select count(*) from assets_at()) from audit_trail": "BIGINT 0 0"})
 }
 
 func TestClustersShareTheTypeOfAnID(t *testing.T) {
@@ -231,15 +235,17 @@ func TestAllViewsAgreeAboutBusts(t *testing.T) {
 		"trade 'tradeId': 2, "+trade, "bust 'tradeId': 2, 'price': '10', 'quantity': '4', 'takerSide': 'SIDE_BUY', 'takerAccount': 7, 'takerFee': '0.40'",
 	)
 	s.everywhere(replies{
-		"select trade_id from trades":                                                      "2",
-		"select trade_id, taker_account, taker_fee::float8 from busts":                     "1 7 1",
-		"select sum(fee)::float8 from fills where account = 7":                             "1",
-		"select sum(fees)::float8, sum(busted_trades) from statement(7)":                   "1 1",
-		"select sum(fee)::float8 from audit_trail where account = 7":                       "1",
-		"select sum(fee)::float8 from order_life(5)":                                       "1",
-		"select sum(quantity) from bars('1 year')":                                         "10",
-		"select trade_id from audit_trail where event = 'unmatched_bust' order by 1":       "1; 2; 999",
-		"select (select count(*) from stored.trades), (select count(*) from stored.busts)": "2 4",
+		"from trades join busts using (trade_id)":                                              "refused: stored.trades",
+		"select (select sum(quantity) from stored.trades) - (select sum(quantity) from busts)": "10",
+		"select trade_id from trades":                                                          "2",
+		"select trade_id, taker_account, taker_fee::float8 from busts":                         "1 7 1",
+		"select sum(fee)::float8 from fills where account = 7":                                 "1",
+		"select sum(fees)::float8, sum(busted_trades) from statement(7)":                       "1 1",
+		"select sum(fee)::float8 from audit_trail where account = 7":                           "1",
+		"select sum(fee)::float8 from order_life(5)":                                           "1",
+		"select sum(quantity) from bars('1 year')":                                             "10",
+		"select trade_id from audit_trail where event = 'unmatched_bust' order by 1":           "1; 2; 999",
+		"select (select count(*) from stored.trades), (select count(*) from stored.busts)":     "2 4",
 	})
 }
 
@@ -283,7 +289,7 @@ func TestTheSearchPathFindsStoredTables(t *testing.T) {
 		"describe trades": `describe "stored_trades"`,
 		`select stored.trades.price, stored.x from temp."stored"."trades" where true`: `select trades.price, stored.x from "stored_trades" AS "trades" where true`,
 	} {
-		if got := sqltext.Join(inSchemas([]string{StoredSchema, PublicSchema}, sqltext.Tokens(query))); got != want {
+		if got := sqltext.Join(must(inSchemas([]string{StoredSchema, PublicSchema}, sqltext.Tokens(query)))); got != want {
 			t.Errorf("%s:\n got %s\nwant %s", query, got, want)
 		}
 	}

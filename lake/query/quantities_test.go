@@ -121,7 +121,7 @@ func TestJSONInDataIsFound(t *testing.T) {
 	t.Parallel()
 	const rows = ` from (values (1, '{"a": true}'::blob), (2, '{"a": false}'::blob), (3, '\xFF'::blob), (4, null)) t(n, data)`
 	answers := map[string]string{
-		`select '{"a": [7]}'->>'$.a[0]', '[7]'::json->>0, {'a': 7}->>'a'`:                                                 "7 7 7",
+		`select json_extract_string('{"a": [7]}', '$.a[0]'), '[7]'::json->>0, {'a': 7}->>'a'`:                             "7 7 7",
 		"select d->>'a' from (select max(data) filter (n = 1) d" + rows + ")":                                             "true",
 		"select json_keys(data)[1], json_type(t.data, 'a'), json_contains(data, '{\"a\": true}')" + rows + " where n = 1": "a BOOLEAN true",
 		"select key" + rows + ", json_each(data) where n = 2":                                                             "a",

@@ -81,7 +81,10 @@ func (s *Session) open(ctx context.Context, query string) ([]sqltext.Token, erro
 	if err := s.refuseWriting(ctx, query); err != nil {
 		return nil, err
 	}
-	tokens := inSchemas(searchPath(ctx), sqltext.Tokens(query))
+	tokens, err := inSchemas(searchPath(ctx), sqltext.Tokens(query))
+	if err != nil {
+		return nil, err
+	}
 	quoteIDs(tokens)
 	return tokens, s.moveTo(ctx, nil, sqltext.Join(tokens))
 }

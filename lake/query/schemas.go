@@ -77,16 +77,16 @@ func FoundInStored(path []string) (names []string) {
 	return names
 }
 
-// inSchemas replaces the names of tables with those of the connection's views.
-func inSchemas(path []string, tokens []sqltext.Token) []sqltext.Token {
+// inSchemas replaces the names of tables with those of the connection's views. See checkUseOfBusts for the error.
+func inSchemas(path []string, tokens []sqltext.Token) ([]sqltext.Token, error) {
 	if schema, lists := shownSchema(tokens); lists {
-		return tablesIn(schema)
+		return tablesIn(schema), nil
 	}
-	r := resolver{path: path, in: tokens, own: ownTables(tokens), inFrom: []bool{false}}
+	r := resolver{path: path, in: tokens, own: ownTables(tokens), inFrom: []bool{false}, isBare: make(map[int]bool)}
 	for len(r.in) > 0 {
 		r.step()
 	}
-	return r.out
+	return r.out, checkUseOfBusts(r.out, r.isBare)
 }
 
 // tablesIn returns the query that stands for SHOW TABLES.
@@ -139,7 +139,8 @@ type resolver struct {
 	path    []string
 	own     map[string]int // see ownTables
 	in, out []sqltext.Token
-	inFrom  []bool // for each level of brackets, whether a comma there separates tables
+	inFrom  []bool       // for each level of brackets, whether a comma there separates tables
+	isBare  map[int]bool // the tokens of out that name a table without its schema
 }
 
 func (r *resolver) peek(i int) sqltext.Token {
@@ -186,6 +187,9 @@ func (r *resolver) step() {
 	if isFound || schema == StoredSchema && isTable {
 		r.putStored(t)
 		return
+	}
+	if schema == "" && isTable && t.Name() != "" {
+		r.isBare[len(r.out)] = true
 	}
 	r.followClauses(t)
 	if schema == PublicSchema && isTable && isOwn {

@@ -97,7 +97,10 @@ func (c *Conn) describer(ctx context.Context, query string) (*Conn, error) {
 }
 
 func (c *Conn) prepare(ctx context.Context, text string, types []string) (*Statement, error) {
-	tokens := inSchemas(searchPath(ctx), sqltext.Tokens(text))
+	tokens, err := inSchemas(searchPath(ctx), sqltext.Tokens(text))
+	if err != nil {
+		return nil, err
+	}
 	quoteIDs(tokens)
 	count := numberParameters(tokens)
 	tokens = slices.DeleteFunc(tokens, func(t sqltext.Token) bool { return t.Text == "" }) // the names of parameters
@@ -111,7 +114,7 @@ func (c *Conn) prepare(ctx context.Context, text string, types []string) (*State
 	if len(types) > count {
 		types = types[:count]
 	}
-	tokens, err := c.asInPostgreSQL(ctx, tokens, types)
+	tokens, err = c.asInPostgreSQL(ctx, tokens, types)
 	if err == nil {
 		tokens, err = exactCasts(tokens, types)
 	}

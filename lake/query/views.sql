@@ -167,9 +167,9 @@ CREATE OR REPLACE TEMP MACRO assets_at(moment := 'infinity') AS TABLE
 {{- if .Foreign}}
 WITH last AS (
   SELECT account, asset, arg_max(amount, global_seq) AS balance, arg_max_null(locked, global_seq) AS locked, max(account_text) AS account_text
-  FROM temp.main.stored_asset_entries WHERE event = 'balance' AND time <= as_moment(moment) GROUP BY account, asset
+  FROM temp.main.stored_asset_entries WHERE event = 'balance' AND {{.IsSentEntry}} AND time <= as_moment(moment) GROUP BY account, asset
 )
-SELECT {{.ID "" "account"}}, asset, balance, locked FROM last WHERE balance <> 0 OR locked <> 0 ORDER BY account, asset
+SELECT {{.ID "" "account"}}, asset, balance, locked FROM last ORDER BY account, asset
 {{- else}}
 WITH traded AS ( -- these columns have balances there
   SELECT account, base, long_today, quote, short_today, global_seq FROM temp.main.stored_account_updates JOIN internal_pairs() USING (instrument) WHERE time <= as_moment(moment)

@@ -68,7 +68,7 @@ func (j *job) takeTerms(instrument, tick, lot string) error {
 
 // In tradesQuery, a bust has the global_seq of its trade, and amounts of 0.
 const tradesQuery = `SELECT global_seq, 'trade' AS kind, instrument, time_ns, price::VARCHAR AS price, quantity::VARCHAR AS quantity, taker_side,
-  coalesce(trade_text, nullif(trade_id, 0)::VARCHAR) AS id, data::VARCHAR AS data FROM stored.trades WHERE %[1]s AND %[2]s
+  coalesce(trade_text, nullif(trade_id, 0)::VARCHAR) AS id, try(decode(data)) AS data FROM stored.trades WHERE %[1]s AND %[2]s
 UNION ALL SELECT maker_order_id, 'bust', instrument, time_ns, '0', '0', '', '', '' FROM stored.busts WHERE %[1]s AND %[2]s AND trade_id = 0`
 
 // filterNamesMax is the most instruments that a search names. For more it reads all.

@@ -2,6 +2,7 @@ package dialect
 
 import (
 	"regexp"
+	"slices"
 	"strconv"
 
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
@@ -31,11 +32,12 @@ func (s *statement) cast(i int) {
 		}
 	case "date", "timestamp", "timestamptz":
 		s.timeOfText(value())
+		s.checkPrecision(i + 2)
 	case "int", "integer", "smallint", "bigint", "int2", "int4", "int8":
 		s.wholeNumber(value())
 	case "text", "varchar", "character", "char":
 		v := value()
-		if s.hasLists && !s.isConstant(v) {
+		if s.mayBeCompound(v) {
 			s.wrap(v, "list_text")
 		}
 		whole := span{v.first, typeEnd}
@@ -43,6 +45,13 @@ func (s *statement) cast(i int) {
 			whole = span{open - 1, s.ends[open]}
 		}
 		s.shorten(whole, span{i + 1, typeEnd})
+	}
+}
+
+// checkPrecision refuses the decimals of seconds to which DuckDB does not round.
+func (s *statement) checkPrecision(open int) {
+	if s.is(open, "(") && slices.Contains([]string{"1", "2", "4", "5"}, s.at(open+1).Text) {
+		s.refuse(RefusalError("a timestamp has 0, 3 or 6 decimals\nWrite timestamp(3), or to_char(x, 'HH24:MI:SS.FF2') to show others."))
 	}
 }
 
@@ -132,10 +141,16 @@ var hexLiteral = regexp.MustCompile(`^'\\x((?:[[:xdigit:]]{2})*)'$`)
 func (s *statement) hexBytes(i int) {
 	isCast := s.is(i+1, "::", "as") && s.is(i+2, "bytea")
 	isCompared := s.at(i-1).Kind == sqltext.Symbol && s.at(i-2).Name() == "data"
-	if !isCast && !isCompared {
+	isTyped := s.is(i-1, "bytea")
+	if !isCast && !isCompared && !isTyped {
 		return
 	}
-	if m := hexLiteral.FindStringSubmatch(s.at(i).Text); m != nil {
-		s.texts[i] = "from_hex('" + m[1] + "')"
+	m := hexLiteral.FindStringSubmatch(s.at(i).Text)
+	if m == nil {
+		return
+	}
+	s.texts[i] = "from_hex('" + m[1] + "')"
+	if isTyped {
+		s.texts[i-1] = ""
 	}
 }

@@ -18,8 +18,8 @@ import (
 //go:embed macros.sql
 var Macros string
 
-// A rewritten statement calls two kinds of functions. A wrapper takes one value as it was written. A stand-in takes
-// the place of the function whose name follows its prefix.
+// A rewritten statement calls two kinds of functions. A wrapper takes one value as it was written, and perhaps another for its type.
+// A stand-in takes the place of the function whose name follows its prefix.
 const (
 	wrapperPrefix = "internal_as_"
 	standInPrefix = "internal_for_"
@@ -28,6 +28,7 @@ const (
 // Converters are the wrappers that are written in Go. Each takes a text and returns one.
 var Converters = map[string]func(string) (string, error){
 	wrapperPrefix + "moment": TimeText, wrapperPrefix + "zone": zoneText, wrapperPrefix + "unit": unitText, wrapperPrefix + "similar": similarPattern,
+	wrapperPrefix + "regexp": regexpText,
 }
 
 // StartFunction is the wrapper of integers that refuses a negative one as the start of a substring.
@@ -86,6 +87,8 @@ func (s *statement) rewriteSymbol(i int) {
 		s.like(i)
 	case "~", "!~", "~*", "!~*":
 		s.regexpOperator(i)
+	case "->", "->>":
+		s.arrows(i)
 	}
 }
 
@@ -99,9 +102,12 @@ func (s *statement) rewriteKeyword(i int) {
 		s.similar(i)
 	case "float":
 		s.floatType(i)
+	case "any", "some", "all":
+		s.members(i)
 	}
 	if zone, isFound := s.zoneAt(i); isFound {
 		s.zone(zone)
+		s.zonedDate(i)
 	}
 }
 
@@ -122,17 +128,20 @@ func (s *statement) rewriteCall(i int) {
 		if len(s.arguments(i)) == 2 { // DuckDB's takes more
 			s.texts[i] = standInPrefix + "array_cat"
 		}
+	case "string_agg", "array_agg":
+		s.sortDistinct(i)
 	case "split_part":
 		s.splitPart(i)
-	case "array_length", "string_to_array", "to_hex":
+	case "array_length", "string_to_array", "to_hex", "regexp_replace", "regexp_split_to_array", "regexp_split_to_table":
 		s.texts[i] = standInPrefix + s.at(i).Name()
 	case "substring", "substr":
 		s.substring(i)
 	case "regexp_matches":
 		s.regexpMatches(i)
-	case "regexp_replace", "regexp_split_to_array", "regexp_split_to_table":
-		s.regexpFunction(i)
+	case "json_extract_path", "json_extract_path_text":
+		s.jsonPath(i)
 	case "generate_series":
+		s.seriesOfDates(i)
 		s.series(i)
 	case "round":
 		s.round(i)
@@ -156,7 +165,10 @@ func ColumnName(name string) string {
 		switch word := s.word(i); {
 		case !s.isCall(i):
 		case strings.HasPrefix(word, wrapperPrefix):
-			s.texts[i], s.texts[i+1], s.texts[s.ends[i+1]] = "", "", ""
+			s.texts[i], s.texts[i+1] = "", ""
+			for j := s.arguments(i)[0].last + 1; j <= s.ends[i+1]; j++ {
+				s.tokens[j].Space, s.texts[j] = "", ""
+			}
 		default:
 			s.texts[i] = strings.TrimPrefix(s.texts[i], standInPrefix)
 		}

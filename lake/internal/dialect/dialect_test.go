@@ -29,6 +29,7 @@ func TestMostStatementsStay(t *testing.T) {
 		"select count(*) filter (where regexp_matches(a, 'b.')), case when regexp_matches(a, 'b') then 1 end, * like 'a\\_%' from t where regexp_matches(a, 'b')",
 		"select distinct on (a, b) x in (1, 2) is null from (values (1, 2)) v(a, b) join w using (a, b)",
 		`select 'x desc', "desc", 'a similar to b', "float", '(1, 2) = (1, 2)', 'CET', '01-02-03', t.like from t where "order" = 'format({}, 1)' order by "desc"`,
+		"select fields->>'tier', x ~ '^a+$', time at time zone 'UTC', x = any($1), account::text, string_agg(distinct a, ',' order by a) from trades",
 		"desc trades",
 	} {
 		if got, err := rewritten(text); err != nil || got != text {
@@ -38,7 +39,7 @@ func TestMostStatementsStay(t *testing.T) {
 }
 
 func TestColumnsAreNamedAsWritten(t *testing.T) {
-	for _, name := range []string{"concat(a, concat_ws('internal_as_text(', b))", "format('%s', (a + 1))", "date_part('second', t)", "l[n]"} {
+	for _, name := range []string{"concat(a, concat_ws('internal_as_text(', b))", "format('%s', (a + 1))", "date_part('second', t)", "l[n]", "generate_series(a, b, c)"} {
 		text, err := rewritten(name)
 		if got := ColumnName(text); err != nil || text == name || strings.ReplaceAll(got, " ", "") != strings.ReplaceAll(name, " ", "") {
 			t.Errorf("%s became %s, and is named %s, %v", name, text, got, err)

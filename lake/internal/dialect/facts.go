@@ -13,6 +13,7 @@ type facts struct {
 	types []string // of the parameters
 
 	hasLists     bool
+	hasBytes     bool
 	hasOuterJoin bool
 	addsRows     bool            // that are no table's, and so may have a null in any column
 	passesFloats bool            // a subquery may have a column that is a float in PostgreSQL
@@ -26,6 +27,7 @@ func (s *statement) findFacts(types []string) facts {
 		name := strings.ToLower(t.Name())
 		isListFunction := s.isCall(i) && (strings.Contains(name, "array") || strings.Contains(name, "list"))
 		f.hasLists = f.hasLists || isListFunction || t.Is("[") || strings.HasSuffix(f.typeOf(t), "[]")
+		f.hasBytes = f.hasBytes || slices.Contains([]string{"data", "bytea", "blob", "convert_to"}, name) || f.typeOf(t) == "BLOB"
 		f.hasOuterJoin = f.hasOuterJoin || t.Is("join") && s.is(i-1, "left", "right", "full", "outer", "positional")
 		f.addsRows = f.addsRows || s.is(i, "rollup", "cube", "sets", "union", "values", "unnest", "pivot", "unpivot", "read_parquet")
 		if f.makesFloat(t) && s.isPassedOn(i) {

@@ -18,8 +18,8 @@ var (
 	braces = regexp.MustCompile(`\{\d*(:[^{}"]*)?\}`)
 )
 
-// formatBytesMax bounds a result of Format, whose pattern may repeat an argument, or pad it.
-const formatBytesMax = 16 << 20
+// textBytesMax bounds a result of Format or Regexp.Replace, which may repeat an argument, or pad it.
+const textBytesMax = 16 << 20
 
 var (
 	errBraces    = RefusalError("format fills in %s, %I and %L, and no braces\nWrite format('%s', x), or printf('%.2f', x) for a number's decimals.")
@@ -52,8 +52,8 @@ func Format(pattern string, arguments []*string) (string, error) {
 			return "", err
 		}
 		fmt.Fprintf(&b, "%*s", width, text)
-		if b.Len() > formatBytesMax {
-			return "", fmt.Errorf("a result of format has more than %d MiB", formatBytesMax>>20)
+		if b.Len() > textBytesMax {
+			return "", fmt.Errorf("a result of format has more than %d MiB", textBytesMax>>20)
 		}
 		next, usesAny = next+1, true
 	}

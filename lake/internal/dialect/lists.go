@@ -73,3 +73,38 @@ func (s *statement) series(call int) {
 		s.wrap(span{call, end}, "rows")
 	}
 }
+
+// members rewrites the list of an ANY or ALL. If it is null, so is PostgreSQL's result, but DuckDB takes it for empty.
+func (s *statement) members(keyword int) {
+	if !s.isCall(keyword) || !s.is(keyword-1, "=", "<>", "!=", "<", ">", "<=", ">=") {
+		return
+	}
+	list := s.inside(keyword + 1)
+	isQuery := s.hasWord(list, "select", "from", "values")
+	isGiven := s.at(list.first).Kind == sqltext.String || s.has(list, func(i int) bool { return s.at(i).Kind == sqltext.Parameter })
+	if !isQuery && !isGiven && !s.isListLiteral(list) {
+		s.wrap(list, "members")
+	}
+}
+
+// sortDistinct gives the values of string_agg(DISTINCT x) and array_agg(DISTINCT x) the order that they have in PostgreSQL.
+func (s *statement) sortDistinct(call int) {
+	isSorted := len(s.split(s.inside(call+1), "order")) > 1
+	if !s.is(call+2, "distinct") || isSorted {
+		return
+	}
+	whole, each := span{call, s.ends[call+1]}, s.arguments(call)
+	if s.is(whole.last+1, "filter") && s.isCall(whole.last+1) {
+		whole.last = s.ends[whole.last+2]
+	}
+	switch {
+	case s.is(whole.last+1, "over"): // only DuckDB takes it
+	case s.is(call, "array_agg"):
+		s.wrap(whole, "sorted")
+	case len(each) == 2 && s.isConstant(each[1]):
+		separator := each[1].first
+		s.unicodeEscapes(separator)
+		s.enclose(whole, " "+standInPrefix+"string_agg(", ", "+s.texts[separator]+")")
+		s.texts[call], s.texts[separator-1], s.texts[separator] = "array_agg", "", " "
+	}
+}

@@ -2,6 +2,7 @@
 -- cast_to_type refuses a null without a type, which coalesce turns into a text.
 CREATE OR REPLACE TEMP MACRO internal_as_wall_clock(x) AS replace_type(x, NULL::TIMESTAMPTZ, NULL::TIMESTAMP);
 CREATE OR REPLACE TEMP MACRO internal_as_zoned(x) AS replace_type(x, NULL::DATE, NULL::TIMESTAMPTZ);
+CREATE OR REPLACE TEMP MACRO internal_as_bound(x, other) AS replace_type(x, NULL::DATE, internal_as_zoned(other));
 CREATE OR REPLACE TEMP MACRO internal_as_time(x) AS CASE WHEN typeof(x) = 'VARCHAR' THEN cast_to_type(internal_as_moment(CAST(x AS VARCHAR)), coalesce(x, '')) ELSE x END;
 CREATE OR REPLACE TEMP MACRO internal_for_date_part(part, x, unit) AS date_part('microseconds', x) * unit,
   (part, x) AS CASE WHEN regexp_full_match(part, '(?i)s(ec(ond)?s?)?') THEN date_part('microseconds', x) / 1000000
@@ -13,16 +14,29 @@ CREATE OR REPLACE TEMP MACRO internal_as_no_half(x) AS CASE WHEN typeof(x) IN ('
   THEN error('a half is rounded, which goes away from zero for a numeric, and to the even number for a float' || chr(10) ||
              'Say which it is: write round(x::numeric), or round(x::float8).') ELSE x END;
 
-CREATE OR REPLACE TEMP MACRO internal_as_regexp(x) AS '(?s)' || x;
+CREATE OR REPLACE TEMP MACRO internal_for_regexp_replace(string, pattern, replacement, flags := '') AS internal_regexp_replace(string, pattern, flags, replacement);
+CREATE OR REPLACE TEMP MACRO internal_for_regexp_split_to_array(string, pattern, flags := '') AS string_split(internal_regexp_split(string, pattern, flags, chr(0)), chr(0));
+CREATE OR REPLACE TEMP MACRO internal_for_regexp_split_to_table(string, pattern, flags := '') AS unnest(internal_for_regexp_split_to_array(string, pattern, flags));
+
+CREATE OR REPLACE TEMP MACRO internal_as_json(x) AS internal_json(x);
+CREATE OR REPLACE TEMP MACRO internal_for_json_extract_path(x, member) AS CAST(internal_json_member(CAST(x AS VARCHAR), CAST(member AS VARCHAR), typeof(member)) AS JSON);
+CREATE OR REPLACE TEMP MACRO internal_for_json_extract_path_text(x, member) AS internal_json_member_text(CAST(x AS VARCHAR), CAST(member AS VARCHAR), typeof(member));
+
 CREATE OR REPLACE TEMP MACRO internal_as_varchar(x) AS CAST(x AS VARCHAR);
 CREATE OR REPLACE TEMP MACRO internal_array_text(texts) AS '{' || array_to_string(list_transform(texts, lambda #text: CASE WHEN #text IS NULL THEN 'NULL'
   WHEN regexp_matches(#text, '(?i)^(null)?$|[{}",\\\s]') THEN '"' || regexp_replace(#text, '["\\]', '\\\0', 'g') || '"' ELSE #text END), ',') || '}';
 CREATE OR REPLACE TEMP MACRO internal_as_list_text(x) AS
-  CASE WHEN regexp_matches(typeof(x), '[^\]]\[\]$') THEN internal_array_text(TRY_CAST(x AS VARCHAR[])) ELSE CAST(x AS VARCHAR) END;
+  CASE WHEN regexp_matches(typeof(x), '^(BLOB|STRUCT|TUPLE)|\]\[\]$') THEN error('bytes, a row or a list of lists is made a text' || chr(10) ||
+    'Write convert_from(x, ''UTF8'') or to_hex(x) for bytes, and to_json(x) for the others.')
+  WHEN suffix(typeof(x), '[]') THEN regexp_replace(internal_array_text(TRY_CAST(x AS VARCHAR[])), if(typeof(x) = 'BOOLEAN[]', 'rue|alse', '^$'), '', 'g')
+  ELSE CAST(x AS VARCHAR) END;
 CREATE OR REPLACE TEMP MACRO internal_as_text(x) AS CASE WHEN typeof(x) = 'BOOLEAN' THEN left(CAST(x AS VARCHAR), 1) ELSE CAST(x AS VARCHAR) END;
 CREATE OR REPLACE TEMP MACRO internal_as_any_text(x) AS CASE WHEN typeof(x) = 'BOOLEAN' THEN left(CAST(x AS VARCHAR), 1) ELSE internal_as_list_text(x) END;
 
 CREATE OR REPLACE TEMP MACRO internal_as_rows(x) AS unnest(x);
+CREATE OR REPLACE TEMP MACRO internal_as_sorted(x) AS list_sort(x);
+CREATE OR REPLACE TEMP MACRO internal_for_string_agg(x, separator) AS list_aggregate(list_sort(x), 'string_agg', separator);
+CREATE OR REPLACE TEMP MACRO internal_as_members(x) AS coalesce(x, [NULL]);
 CREATE OR REPLACE TEMP MACRO internal_as_place(x) AS CASE WHEN contains(typeof(x), 'INT') AND TRY_CAST(x AS BIGINT) < 0
   THEN error('a subscript is negative' || chr(10) || 'To count from the end, write list_extract(x, -1) or list_slice(x, -2, -1).') ELSE x END;
 CREATE OR REPLACE TEMP MACRO internal_as_joined(x) AS CASE WHEN suffix(typeof(x), '[]') AND x IS NULL
@@ -40,7 +54,7 @@ CREATE OR REPLACE TEMP MACRO internal_for_to_hex(number) AS lower(CASE WHEN type
 
 -- Functions that DuckDB lacks.
 CREATE OR REPLACE TEMP MACRO btrim(string) AS trim(string), (string, letters) AS trim(string, letters);
-CREATE OR REPLACE TEMP MACRO date_bin(width, moment, origin) AS time_bucket(width::INTERVAL, moment, cast_to_type(origin, moment));
+CREATE OR REPLACE TEMP MACRO date_bin(width, moment, origin) AS time_bucket(width::INTERVAL, internal_as_zoned(moment), cast_to_type(origin, internal_as_zoned(moment)));
 CREATE OR REPLACE TEMP MACRO statement_timestamp() AS now();
 CREATE OR REPLACE TEMP MACRO internal_utf8(encoding) AS CASE WHEN regexp_full_match(encoding, '(?i)utf-?8|unicode') THEN true ELSE error('the only encoding is UTF8') END;
 CREATE OR REPLACE TEMP MACRO convert_from(bytes, encoding) AS CASE WHEN internal_utf8(encoding) THEN decode(bytes) END;

@@ -135,6 +135,12 @@ func (s *statement) isConstant(p span) bool {
 	return p.len() == 1 && slices.Contains([]sqltext.Kind{sqltext.String, sqltext.Number, sqltext.Parameter}, s.at(p.first).Kind)
 }
 
+// written returns a span as it was written, for a rule that repeats it.
+func (s *statement) written(p span) string {
+	s.spend(p.len())
+	return sqltext.Join(s.tokens[p.first : p.last+1])
+}
+
 // inside returns what a bracket holds.
 func (s *statement) inside(open int) span { return span{open + 1, s.ends[open] - 1} }
 

@@ -85,7 +85,7 @@ func similarPattern(pattern string) (string, error) {
 		return "", RefusalError(fmt.Sprintf("SIMILAR TO takes %% and _ as wildcards, but %.80q looks like a regular expression\n"+
 			"Write regexp_full_match(x, pattern) for that, or a backslash before each plain . ^ and $.", pattern))
 	}
-	return "(?s)" + similarPart.ReplaceAllStringFunc(escaped, func(part string) string {
+	return regexpText(similarPart.ReplaceAllStringFunc(escaped, func(part string) string {
 		switch part {
 		case "%":
 			return ".*"
@@ -93,7 +93,7 @@ func similarPattern(pattern string) (string, error) {
 			return "."
 		}
 		return part
-	}), nil
+	}))
 }
 
 // withEscapedSigns puts a backslash before each character that is plain only in SIMILAR TO.
@@ -104,44 +104,6 @@ func withEscapedSigns(pattern string) string {
 		}
 		return part
 	})
-}
-
-func (s *statement) regexpOperator(i int) {
-	if s.endsValue(i - 1) {
-		s.dotsMatchAll(span{i + 1, s.valueEnd(i + 1)})
-	}
-}
-
-func (s *statement) regexpFunction(call int) {
-	each, flagsAt := s.arguments(call), 2
-	if s.is(call, "regexp_replace") {
-		flagsAt = 3
-	}
-	heedsLines := false
-	if len(each) > flagsAt {
-		flags, _ := s.plainText(each[flagsAt])
-		heedsLines = strings.ContainsAny(flags, "lmnp") // l is DuckDB's flag for a plain text
-	}
-	if len(each) > 1 && !heedsLines {
-		s.dotsMatchAll(each[1])
-	}
-}
-
-// dotsMatchAll lets the dots of a regular expression match line breaks.
-func (s *statement) dotsMatchAll(pattern span) {
-	text, isPlain := s.plainText(pattern)
-	if !isPlain || strings.Contains(text, ".") {
-		s.wrap(pattern, "regexp")
-	}
-}
-
-// regexpMatches refuses the call where PostgreSQL would return rows of matches. As a condition, only DuckDB takes it.
-func (s *statement) regexpMatches(call int) {
-	isCondition := s.is(call-1, "when", "and", "or", "not") || s.is(s.ends[call+1]+1, "and", "or")
-	if s.isIn(call, "select") && !isCondition {
-		s.refuse(RefusalError("regexp_matches is not supported as a value\n" +
-			"Write x ~ pattern to test a text, and regexp_extract or regexp_extract_all to get its parts."))
-	}
 }
 
 // substring checks the second argument. A text there is a regular expression in PostgreSQL, and a position in DuckDB.
@@ -174,17 +136,24 @@ func (s *statement) splitPart(call int) {
 func (s *statement) concat(call int) {
 	for _, argument := range s.arguments(call) {
 		if s.mayPrintDifferently(argument) {
-			s.wrap(argument, s.printer())
+			s.wrap(argument, s.printer(argument))
 		}
 	}
 }
 
 // printer returns the wrapper that makes a text of a value. The one that also takes lists costs more.
-func (s *statement) printer() string {
-	if s.hasLists {
+func (s *statement) printer(value span) string {
+	if s.mayBeCompound(value) {
 		return "any_text"
 	}
 	return "text"
+}
+
+// mayBeCompound is false for most values that are no lists, no rows and no bytes.
+func (s *statement) mayBeCompound(value span) bool {
+	isTable := value.len() == 1 && s.tables[strings.ToLower(s.at(value.first).Name())]
+	isRow := s.is(value.first, "row") || s.is(value.first, "(") && len(s.split(s.inside(value.first), ",")) > 1
+	return !s.isConstant(value) && (s.hasLists || s.hasBytes || isTable || isRow)
 }
 
 // mayPrintDifferently is false for most values that are no booleans and no lists.
@@ -200,7 +169,7 @@ func (s *statement) format(call int) {
 	s.texts[call] = FormatFunction
 	for _, argument := range s.arguments(call) {
 		if s.mayPrintDifferently(argument) {
-			s.wrap(argument, s.printer())
+			s.wrap(argument, s.printer(argument))
 		} else {
 			s.wrap(argument, "varchar")
 		}

@@ -79,6 +79,9 @@ func TimeText(text string) (string, error) {
 	if m == nil {
 		return text, nil
 	}
+	if strings.EqualFold(m[5], "am") || strings.EqualFold(m[5], "pm") { // DuckDB takes it for a time zone
+		return text, RefusalError(fmt.Sprintf("the time %.40q counts 12 hours\nWrite hours from 0 to 23, or to_timestamp(x, 'YYYY-MM-DD HH12:MI am').", text))
+	}
 	return withOffset(text), checkZone(m[5])
 }
 
@@ -180,6 +183,37 @@ func (s *statement) zone(zone span) {
 	s.texts[zone.first] = quote(name)
 }
 
+// zonedDate rewrites the value of the AT TIME ZONE or the call of timezone that begins at i. A date there is its
+// midnight in the session's time zone in PostgreSQL, and in the given one in DuckDB.
+func (s *statement) zonedDate(i int) {
+	switch {
+	case s.is(i, "at") && s.endsValue(i-1):
+		s.zoned(s.valueBefore(i))
+	case s.is(i, "timezone"):
+		s.zoned(s.arguments(i)[1])
+	}
+}
+
+// zoned gives a value a time zone if it is a date.
+func (s *statement) zoned(value span) {
+	if !s.isConstant(value) && !s.isOurColumn(value, "time") {
+		s.wrap(value, "zoned")
+	}
+}
+
+// seriesOfDates gives generate_series a time zone if its bounds are dates. With a timestamp for a bound it has none.
+func (s *statement) seriesOfDates(call int) {
+	each := s.arguments(call)
+	switch {
+	case len(each) != 3, s.at(each[2].first).Kind == sqltext.Number:
+	case s.isConstant(each[0]), s.isConstant(each[1]):
+		s.zoned(each[0])
+		s.zoned(each[1])
+	default:
+		s.enclose(each[0], " "+wrapperPrefix+"bound(", ", "+s.written(each[1])+")")
+	}
+}
+
 // longUnit matches the units that begin with the year 2001 in PostgreSQL, and with 2000 in DuckDB.
 var longUnit = regexp.MustCompile(`(?i)^(cent|mils?$|millen)`)
 
@@ -199,8 +233,8 @@ func (s *statement) truncation(call int) {
 	} else {
 		s.wrap(each[0], "unit")
 	}
-	if len(each) == 2 && !s.isConstant(each[1]) && !s.isOurColumn(each[1], "time") {
-		s.wrap(each[1], "zoned")
+	if len(each) == 2 {
+		s.zoned(each[1])
 	}
 }
 

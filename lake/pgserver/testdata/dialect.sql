@@ -62,6 +62,20 @@ max(('2026-07-14 10:30:00.' || n)::timestamp), count((nullif('2026-07-' || n, '2
 array_cat(null::int[], null::int[]), array_cat(array[1], null), array_to_string(array[]::int[], ','), array_to_string(null::int[], ',')
 split_part('a-b', x, n) from (values (''), ('-')) v(x), (values (1), (2), (-1)) w(n) order by x, n
 interval '-1 day 2 hours', 'x' || -interval '1 mon -1 day 1 hour', lag(concat(x, true), 1, 'a') over (order by x desc) from (values (1.5), (null)) v(x)
+(j->>'a') || '!', (j->'b'->>0) || '!', (j->'b'->> -1) || '!', j->>'b', j->>'$c', j->>'', j->>'n', j->'n', j->'s', j->>'s', j->>0, j->>'x' from (values ('{"a": 0, "a": 1.10, "b": [1e2, 12345678901234567.891], "$c": 1, "": "", "n": null, "s": "\u00e9"}'::json), ('[]'), ('1'), (null)) v(j)
+j->>k, json_extract_path_text(j, k) || '!', true and j->'o'->>k = 'x' from (values ('{"a.b": 1.50, "o": {"a.b": "x"}}'::json)) v(j), (values ('a.b'), (null)) w(k) order by k
+array[1, null] @> array[null]::int[], array[1, null] <@ array[1, 2], array[1, null] @> array[1], array[1] @> array[]::int[], null::int[] @> array[1, null], array[1] <@ null::int[]
+1 = any(x), 1 <> all(x) from (values (null::int[]), (array[1]), (array[]::int[])) v(x)
+array_agg(distinct x), string_agg(distinct concat(x, true), ','), array[true, false, null]::text from (values (2), (1), (null), (3), (2)) v(x)
+string_agg(distinct trim(x), ',' order by trim(x) desc), string_agg(distinct x, E'\u00e9') filter (where x > 'a'), string_agg(distinct nullif(x, x), ','), (array_agg(distinct x))[1] from (values ('c'), ('a'), ('b'), ('c')) v(x)
+regexp_replace('BTCUSDT', 'USD|USDT', ''), regexp_replace('aab', 'a?a?(ab)?', '-'), regexp_replace('abc', 'b*', '-', 'g'), regexp_replace('éé', '', '-', 'g'), regexp_replace('aaa', '^a', '-', 'g'), regexp_replace('a', null, '')
+regexp_replace('abc', '(x)?(B)', '[\&\1\2\3\\\n]\', 'i'), regexp_replace('<a><b>', '<.*?>', '', 'g'), regexp_replace('a-b-c', '^(.*?)-.*$', '\1'), regexp_replace(' a ', '^\s+|\s+$', '', 'g')
+regexp_replace(E'a\nb', '^b', '-', 'n'), regexp_replace(E'a\nb', '[^a-]', '-', 'gm'), E'a\nb' ~ '(?n)a.b', E'\x0b' ~ '\s', 'A' ~ '(?i)a', 'a]' ~ '^[]\w]+$', 'a-' ~ '^[\w-]+$', '\b' ~ '\\b'
+regexp_split_to_array('a b', '\s*'), regexp_split_to_array(' a b ', '\s+'), regexp_split_to_array('', ''), regexp_split_to_array('a<=b', '<|<='), regexp_split_to_array('aXb', 'x', 'i'), regexp_split_to_table('a,b', ',')
+trim(x), ltrim(x), rtrim(x), btrim(x), trim(both from x), trim(leading from x), trim(trailing 'a' from 'bab'), quote_literal('a\b'), bytea '\x4142' from (values (E' \u00a0a\u3000 ')) v(x)
+* from generate_series(date '2026-12-14', date '2026-12-15', '1 day') a, generate_series('2026-12-14'::date, '2026-12-14', '1 day') b
+generate_series(d, d + interval '1 day', '1 day'), generate_series(d - interval '1 day', d, '1 day'), generate_series(min(d), max(d) + 1, '1 day'), generate_series(1, 3, length('ab')) from (values (date '2026-12-14')) v(d) group by d
+d at time zone 'Asia/Tokyo', timezone('Asia/Tokyo', d), d::timestamp at time zone 'UTC' at time zone 'Asia/Tokyo', date_bin('1 day', d, timestamptz '2001-01-01 10:00Z') from (values (date '2026-12-14')) v(d)
 -- ambiguous
 'abc' similar to 'a.c' -- regexp_full_match
 timestamptz '2026-07-14 10:30Z' at time zone 'CET' -- Europe/Brussels
@@ -97,6 +111,22 @@ x || y from (values (array[1], null::int[])) v(x, y) -- list_concat
 date_trunc('century', timestamp '2026-12-14 10:30') -- make_date
 date_trunc(unit, timestamptz '2026-12-14 10:30Z', 'UTC') from (values ('millennium')) v(unit) -- make_date
 round(x) from (values (2.5::float8)) v(x) -- round(x::numeric)
+fields->>'$.a' from (values ('{"$.a": 1, "a": 2}'::json)) v(fields) -- json_extract_string
+'{"/a": 1, "a": 2}'::json->'/a' -- json_extract_string
+json_extract_path_text('[5, 6]', '0') -- without quotes
+'a b' ~ 'a\b' -- before a word
+'a b' similar to 'a\y%' -- before a word
+'a' ~ '[\W_]' -- alternatives
+regexp_replace('abbb', 'a.*?b+', '-') -- End it with $
+regexp_replace('abc', 'b', '\0') -- whole match
+regexp_replace('a b', 'a b', '-', 'p') -- only the flags
+'\x4142'::bytea::text -- convert_from
+concat('ab'::bytea) -- convert_from
+md5(t::text) from (select 1 as a) t -- to_json
+cast((1, 'a b') as text) -- to_json
+array[[1, 2], [3, 4]]::text -- to_json
+timestamp '2026-12-14 10:30 pm' -- 0 to 23
+timestamp '2026-12-14 10:30:05.678'::timestamp(1) -- timestamp(3)
 3 between symmetric 5 and 1
 'abc' like any(array['x%', 'a%'])
 regexp_match('a1b22', '\d+')
@@ -113,6 +143,11 @@ sum(x / (x - 1)) from (values (1.00), (2)) v(x) -- nullif
 1 % 0
 sqrt(-1)
 ln(0)
+power(-8, .5) -- try(
+(-8) ^ .5
+pow(10::float8, 400)
+exp(1000::float8)
+acosh(0)
 '1.5'::int -- x::numeric::bigint
 x::bigint from (values ('1.5')) v(x) -- x::numeric::bigint
 'x'::int
