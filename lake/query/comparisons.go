@@ -303,7 +303,8 @@ func (k comparisonCheck) missesLongClient(text string) bool {
 func (k comparisonCheck) passAsText(c comparison) {
 	parameter, sqlType := c.parameter()
 	isNumber := parameter.Kind == sqltext.Parameter && len(sqlType) > 0 && isInteger(strings.ToUpper(sqlType[0].Text))
-	if isNumber && k.shownForms(idKindOf[c.column]).has(asText) {
+	mayMeetNumbers := k.readsStored && has(sqlType, "[") // DuckDB compares no number with a list of texts
+	if isNumber && !mayMeetNumbers && k.shownForms(idKindOf[c.column]).has(asText) {
 		sqlType[0].Text = "VARCHAR"
 	}
 }

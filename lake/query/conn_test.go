@@ -137,8 +137,8 @@ func TestPrepare(t *testing.T) {
 		"SELECT ? + 1::BIGINT AS a WHERE 'x' = ?":                                                   "a DECIMAL(21,1) | DECIMAL(38,12) VARCHAR",
 		"SELECT 1 AS a FROM trades WHERE instrument = ANY($1)":                                      "a INTEGER | VARCHAR[]",
 		"SELECT price FROM trades WHERE volume > $low AND instrument = $name AND global_seq > $low": "price DECIMAL(38,12) | BIGINT VARCHAR",
-		"SELECT now() - $1 AS t":   "t TIMESTAMP WITH TIME ZONE | INTERVAL",
-		"SELECT {'a': [1.5]} AS s": `s STRUCT("a" DECIMAL(2,1)[]) |`,
+		"SELECT now() - $1 AS t":                                                                    "t TIMESTAMP WITH TIME ZONE | INTERVAL",
+		"SELECT {'a': [1.5]} AS s":                                                                  `s STRUCT("a" DECIMAL(2,1)[]) |`,
 	} {
 		s, err := c.Prepare(t.Context(), text, nil)
 		if err != nil {
