@@ -93,8 +93,14 @@ python: build lake ## the Python package with kills, its example, SQL drivers, p
 	ruff format --check $(RUFF)
 	mypy --strict --cache-dir=$(PYTHON_OUT)/mypy clients/python examples/python
 	rm -rf $(PYTHON_OUT)/source $(PYTHON_OUT)/lib && cp -R clients/python $(PYTHON_OUT)/source
-	python -m pip install --quiet --no-index --no-build-isolation --target $(PYTHON_OUT)/lib $(PYTHON_OUT)/source
+	python -m pip install --quiet --no-index --no-deps --no-build-isolation --target $(PYTHON_OUT)/lib $(PYTHON_OUT)/source
+	@$(MAKE) --no-print-directory --jobs 2 --output-sync python-package python-readers
+
+# They run side by side, because the package's tests mostly wait for takeovers.
+.PHONY: python-package python-readers
+python-package:
 	$(PYTEST) clients/python/tests
+python-readers:
 	$(PYTEST) lake/readers/python
 
 trino: build lake ## a real Trino gives the answers of our SQL, also after it has compacted the lake (needs python3 and conda-forge's trino-server)

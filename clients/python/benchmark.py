@@ -1,4 +1,4 @@
-"""Compares Writer with a hand-written loop that posts batches of 1,000. They take turns at one "countinghouse up".
+"""Compares a batch of Writer with a hand-written loop that posts batches of 1,000. They take turns at one "countinghouse up".
 
     PYTHONPATH=clients/python python clients/python/benchmark.py bin
 
@@ -51,7 +51,7 @@ def by_hand(address: str, numbers: range) -> None:
 
 
 def by_writer(address: str, numbers: range) -> None:
-    with ch.Writer(address, engine="example") as w:
+    with ch.Writer(address, engine="example") as w, w.batch():
         for n in numbers:
             w.publish(
                 n, ch.Trade("BTC-USD", id=f"t-{n}", price="64000.5", quantity="0.25", taker_side="buy", fields={"tier": "vip"})

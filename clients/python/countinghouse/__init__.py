@@ -9,6 +9,8 @@ from ._errors import (
     Denied,
     Error,
     Fenced,
+    Hole,
+    InDoubt,
     NotCompared,
     PositionError,
     Refused,
@@ -42,7 +44,7 @@ from ._events import (
     Triggered,
     Withdrawal,
 )
-from ._feed import Transaction, follow
+from ._feed import Feed, Transaction, follow
 from ._lookups import Found, Horizon, Lookups, Page
 from ._sidecar import Backup, Status
 from ._values import AssetBalance, CancelReason, Id, Kind, Offset, Phase, Role, Side, TimeInForce, Trading, Trigger, text_id
@@ -50,9 +52,9 @@ from ._writer import Writer
 
 __all__ = [
     "AccountOpened", "AccountUpdate", "Act", "Adjustment", "Amend", "AssetBalance", "Backup", "Balance", "BufferFull", "Bust",
-    "Cancel", "CancelReason", "Conflict", "Countdown", "Delisting", "Denied", "Deposit", "Error", "Event", "Fenced", "Found",
-    "Horizon", "Id", "Kind", "Listing", "Lookups", "NotCompared", "Offset", "Order", "Other", "Page", "Phase", "PositionError",
-    "Refused", "Rejection", "Restriction", "Rewritten", "Role", "Settlement", "Side", "Status", "TimeInForce", "Trade",
-    "Trading", "TradingState", "Transaction", "Trigger", "Triggered", "Trimmed", "Unavailable", "Unsupported", "WentBack",
-    "Withdrawal", "Writer", "follow", "text_id",
+    "Cancel", "CancelReason", "Conflict", "Countdown", "Delisting", "Denied", "Deposit", "Error", "Event", "Feed", "Fenced",
+    "Found", "Hole", "Horizon", "Id", "InDoubt", "Kind", "Listing", "Lookups", "NotCompared", "Offset", "Order", "Other",
+    "Page", "Phase", "PositionError", "Refused", "Rejection", "Restriction", "Rewritten", "Role", "Settlement", "Side",
+    "Status", "TimeInForce", "Trade", "Trading", "TradingState", "Transaction", "Trigger", "Triggered", "Trimmed",
+    "Unavailable", "Unsupported", "WentBack", "Withdrawal", "Writer", "follow", "text_id",
 ]  # fmt: skip

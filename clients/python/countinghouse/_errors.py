@@ -1,5 +1,7 @@
 """The failures that the package cannot mend."""
 
+from typing import Any
+
 
 class Error(Exception):
     """The base of all errors below. A server's refusal that has no class of its own is a plain Error."""
@@ -11,6 +13,10 @@ class Unavailable(Error):
 
 class BufferFull(Unavailable):
     """The writer has not taken the transaction. Publish it again later."""
+
+
+class InDoubt(Error):
+    """A transaction was not taken in time, or is not durable in time. The writer keeps trying, so do not publish it again."""
 
 
 class Denied(Error):
@@ -25,16 +31,25 @@ class Fenced(Error):
     """Another writer has taken over from the sidecar. Stop."""
 
 
-class Refused(Error):
-    """The server does not take a transaction or a request, and will not on another attempt.
+class Refused(Error, ValueError):
+    """The server does not take a transaction or a request, and will not on another attempt. A writer goes on."""
 
-    A writer has stored all transactions before the refused one, and none after it.
-    """
-
-    def __init__(self, cause: str, sequence: int | None = None) -> None:
-        super().__init__(cause if sequence is None else f"transaction {sequence} is refused: {cause}")
+    def __init__(self, cause: str, sequence: int | None = None, index: int | None = None) -> None:
+        if sequence is not None:
+            super().__init__(f"transaction {sequence} is refused: {cause}")
+        elif index is not None:
+            super().__init__(f"the batch's transaction at index {index} is refused: {cause}")
+        else:
+            super().__init__(cause)
         self.cause = cause
-        self.sequence = sequence  # None unless a transaction is refused
+        self.sequence = sequence  # your own number of a refused transaction
+        self.index = index  # its place in a batch, from 0
+        self.others: list[Refused] = []  # the batch's further refusals, up to about 1,000
+        self.detail: dict[str, Any] = {}  # the Refusal of sidecar.proto, if the server has sent one
+
+
+class Hole(Refused):
+    """The transactions before this one are missing."""
 
 
 class Conflict(Refused):

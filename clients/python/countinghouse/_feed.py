@@ -2,18 +2,19 @@
 
 import json
 import math
-import time
+import threading
 from collections.abc import Generator, Iterable, Iterator, Mapping
 from contextlib import closing
 from dataclasses import dataclass
 from datetime import datetime
-from http.client import HTTPResponse
 from typing import Any, TypeAlias
+
+from urllib3 import HTTPResponse
 
 from ._errors import Error, PositionError, Refused, Unavailable, Unsupported
 from ._event import Event, read, read_event
 from ._events import Act
-from ._http import Address, Addresses, Directory, Outage, Servers, error_of, log
+from ._http import Address, Addresses, Directory, Hangup, Outage, Servers, error_of, log
 from ._values import Id, text_id, to_integer
 
 SILENCE_SECONDS = 25  # a live server sends a message, or gives up on storage, before that
@@ -37,6 +38,37 @@ class Transaction:
 Stream: TypeAlias = Generator[Transaction, None, None]
 
 
+class Feed(Iterator[Transaction]):
+    """What follow returns. Any thread may close it, and the reader's loop then ends."""
+
+    def __init__(self, stream: Stream, hangup: Hangup) -> None:
+        self._stream, self._hangup = stream, hangup
+        self._reading = threading.Lock()  # a generator cannot be closed while it runs
+
+    def __next__(self) -> Transaction:
+        with self._reading:
+            if not self._hangup.is_asked.is_set():
+                transaction = next(self._stream)
+                if not self._hangup.is_asked.is_set():
+                    return transaction
+            self._stream.close()
+        raise StopIteration
+
+    def close(self) -> None:
+        self._hangup.ask()
+        if self._reading.acquire(blocking=False):
+            try:
+                self._stream.close()
+            finally:
+                self._reading.release()
+
+    def __enter__(self) -> "Feed":
+        return self
+
+    def __exit__(self, *raised: object) -> None:
+        self.close()
+
+
 def follow(
     address: Addresses,
     *,
@@ -51,7 +83,7 @@ def follow(
     key: str | None = None,
     tls_dir: Directory | None = None,
     timeout: float | None = None,
-) -> Stream:
+) -> Feed:
     """Yields final transactions in order, each once. address, key and tls_dir are as in Writer.
 
     after is a position, a global sequence number, a time, "oldest" or "now"; by default the feed is read from its beginning.
@@ -63,7 +95,7 @@ def follow(
     After a failure it logs a warning and resumes, at the next address. It raises Unavailable after timeout seconds without
     progress: by default 60 with until_now, and otherwise never. Trimmed and Rewritten mean that the position no longer works.
     """
-    ids = [accounts] if isinstance(accounts, (str, int)) else accounts
+    ids = accounts if isinstance(accounts, Iterable) and not isinstance(accounts, str) else [accounts]
     lists = {
         "instruments": joined("instruments", instruments),
         "accounts": ",".join(str(text_id(a) if isinstance(a, str) else to_integer(a)) for a in ids),
@@ -73,7 +105,8 @@ def follow(
     query = {name: value for name, value in (lists | {"corrections": corrections, "untilNow": until_now}).items() if value}
     if timeout is None:
         timeout = UNTIL_NOW_SECONDS if until_now else math.inf
-    return resume(Servers(address, key, tls_dir), query, start_of(after), progress, timeout)
+    hangup = Hangup()
+    return Feed(resume(Servers(address, key, tls_dir), query, start_of(after), progress, timeout, hangup), hangup)
 
 
 def joined(name: str, values: Iterable[str]) -> str:
@@ -94,14 +127,14 @@ def start_of(after: str | int | datetime | None) -> str:
     return str(to_integer(after))
 
 
-def resume(servers: Servers, query: Mapping[str, object], after: str, progress: bool, timeout: float) -> Stream:
+def resume(servers: Servers, query: Mapping[str, object], after: str, progress: bool, timeout: float, hangup: Hangup) -> Stream:
     outage, absent = Outage("the feed"), dict[str, str]()
     are_compared = len(servers.addresses) == 1
-    while True:
-        are_compared = are_compared or compare(servers, query)
-        address = servers.present
+    while not hangup.is_asked.is_set():
+        are_compared = are_compared or compare(servers, query, hangup)
+        address, seconds = servers.present, min(SILENCE_SECONDS, timeout + 5)
         try:
-            with closing(receive(servers, address, {**query, "after": after}, min(SILENCE_SECONDS, timeout + 5))) as stream:
+            with closing(receive(servers, address, {**query, "after": after}, seconds, hangup)) as stream:
                 for count, transaction in enumerate(stream):
                     if count > 0:  # even a server without storage may send the first message
                         outage.end()
@@ -114,17 +147,19 @@ def resume(servers: Servers, query: Mapping[str, object], after: str, progress: 
                         yield transaction
             return
         except Unavailable as failure:
+            if hangup.is_asked.is_set():
+                return
             if str(failure).startswith(INCOMPLETE):  # another attempt would move "now"
                 raise
             servers.leave(address)
-            time.sleep(outage.note(failure, timeout))
+            hangup.is_asked.wait(outage.note(failure, timeout))
 
 
-def receive(servers: Servers, address: Address, query: Mapping[str, object], seconds: float) -> Stream:
+def receive(servers: Servers, address: Address, query: Mapping[str, object], seconds: float, hangup: Hangup) -> Stream:
     """Makes one call. It returns only at the end of a read with untilNow."""
     has_ended = False
-    with servers.stream(address, "/v1/feed", query, seconds) as response:
-        if not response.getheader("Content-Type", "").startswith("text/event-stream"):
+    with servers.stream(address, "/v1/feed", query, seconds, hangup) as response:
+        if not response.headers.get("Content-Type", "").startswith("text/event-stream"):
             raise Unsupported(f"{address.url} serves no feed: check the address")
         for name, data in messages_in(response):
             if name == b"error":
@@ -165,7 +200,7 @@ def read_transaction(t: Mapping[str, Any]) -> Transaction:
     )
 
 
-def compare(servers: Servers, query: Mapping[str, object]) -> bool:
+def compare(servers: Servers, query: Mapping[str, object], hangup: Hangup) -> bool:
     """Raises Refused if two servers refuse each other's position. It returns whether any server has answered.
 
     One refusal proves nothing, because a replica may lag.
@@ -174,7 +209,7 @@ def compare(servers: Servers, query: Mapping[str, object]) -> bool:
 
     def ask(address: Address, after: str) -> str | Error:
         try:
-            with closing(receive(servers, address, {**selection, "after": after}, COMPARE_SECONDS)) as stream:
+            with closing(receive(servers, address, {**selection, "after": after}, COMPARE_SECONDS, hangup)) as stream:
                 return next(stream).position
         except Error as error:
             return error

@@ -11,10 +11,15 @@ import ssl
 import threading
 import time
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
-from http.client import HTTPConnection, HTTPException, HTTPResponse
+from contextlib import closing, contextmanager, suppress
+from http.client import HTTPException
 from typing import Any, NamedTuple, TypeAlias
 from urllib.parse import urlencode, urlsplit
+
+from urllib3 import BaseHTTPResponse, HTTPConnectionPool, HTTPResponse
+from urllib3.connection import HTTPConnection
+from urllib3.exceptions import HTTPError, ReadTimeoutError
+from urllib3.util.connection import create_connection
 
 from ._errors import Conflict, Denied, Error, Fenced, NotCompared, Refused, Rewritten, Trimmed, Unavailable, Unsupported
 from ._tls import Identities, Pinned, Trust
@@ -26,7 +31,8 @@ Directory: TypeAlias = str | os.PathLike[str]
 
 KEY_VARIABLE = "COUNTINGHOUSE_KEY"
 CONNECT_SECONDS = 3
-IDLE_CONNECTIONS_MAX = 16
+IDLE_CONNECTIONS_MAX = 256
+IDLE_SECONDS_MAX = 1  # a firewall may forget an idle connection, and tell nobody
 PAUSE_SECONDS_MIN, PAUSE_SECONDS_MAX = 0.05, 1.0
 WARN_EVERY_SECONDS = 10
 
@@ -59,11 +65,14 @@ ERRORS: dict[int, type[Error]] = {
 
 def error_of(refusal: Mapping[str, Any]) -> Error:
     message = refusal.get("message", "")
+    error = ERRORS.get(refusal["code"], Error)(message)
     for detail in refusal.get("details", ()):
         if detail.get("@type", "").endswith(".PositionError"):
             kind = Trimmed if detail.get("reason") == "trimmed" else Rewritten
             return kind(message, detail.get("resume", ""), detail.get("lake", ""), detail.get("cluster", ""))
-    return ERRORS.get(refusal["code"], Error)(message)
+        if detail.get("@type", "").endswith(".Refusal") and isinstance(error, Refused):
+            error.detail = detail
+    return error
 
 
 class Address(NamedTuple):
@@ -82,11 +91,65 @@ class Address(NamedTuple):
         is_secure = parts.scheme == "https"
         return Address(url, is_secure, parts.hostname, parts.port or (443 if is_secure else 80), parts.path.rstrip("/"))
 
+    def target(self, path: str, query: Mapping[str, object]) -> str:
+        return self.prefix + path + (f"?{urlencode(query)}" if query else "")
+
     def is_loopback(self) -> bool:
         try:
             return ipaddress.ip_address(self.host).is_loopback
         except ValueError:
             return self.host == "localhost"
+
+
+class Connection(HTTPConnection):
+    """Speaks TLS through a Trust, because urllib3 can pin only a whole certificate, and knows no identities."""
+
+    def __init__(self, *, to: Address, trust: Trust | None, **options: Any) -> None:
+        super().__init__(**options)
+        self.to, self.trust = to, trust
+        self.used = -math.inf
+
+    def connect(self) -> None:
+        def dial() -> socket.socket:
+            seconds = min(self.timeout or math.inf, CONNECT_SECONDS)
+            return create_connection((self.to.host, self.to.port), seconds, socket_options=self.socket_options)
+
+        with translated(self.to):
+            self.sock = self.trust.connect(dial, self.to.host) if self.trust else dial()
+        self.sock.settimeout(self.timeout)
+
+    def request(self, *arguments: Any, **options: Any) -> None:
+        # A server that refuses a key does not read a large body. Its answer is there all the same, or reading fails too.
+        with suppress(ConnectionError, ssl.SSLEOFError):
+            super().request(*arguments, **options)
+        self.used = time.monotonic()
+
+    @property
+    def is_connected(self) -> bool:
+        return time.monotonic() - self.used < IDLE_SECONDS_MAX and super().is_connected
+
+
+class Pool(HTTPConnectionPool):
+    ConnectionCls = Connection
+
+
+class Hangup:
+    """Lets another thread end a stream."""
+
+    def __init__(self) -> None:
+        self.is_asked = threading.Event()
+        self._socket: socket.socket | None = None
+
+    def watch(self, connected: socket.socket) -> None:
+        self._socket = connected
+        if self.is_asked.is_set():
+            self.ask()
+
+    def ask(self) -> None:
+        self.is_asked.set()
+        if self._socket:
+            with suppress(OSError):  # it is closed already
+                socket.socket.shutdown(self._socket, socket.SHUT_RDWR)  # that of SSLSocket would drop TLS under the reader
 
 
 class Servers:
@@ -109,8 +172,7 @@ class Servers:
             raise ValueError("the key has a blank or a character that no key has")
         self._trust = self._choose_trust(tls_dir) if is_any_secure else None
         self.present = self.addresses[0]
-        self._lock = threading.Lock()
-        self._idle: list[tuple[int, Address, HTTPConnection]] = []
+        self._pools: dict[tuple[int, Address], Pool] = {}  # by process too, or parent and child would mix up their answers
 
     def _choose_trust(self, tls_dir: Directory | None) -> Trust:
         fingerprint = re.search("-([0-9a-fA-F]{32})$", self._key)
@@ -121,103 +183,66 @@ class Servers:
         return Identities(tls_dir) if tls_dir else Trust()
 
     def close(self) -> None:
-        while self._idle:
-            self._idle.pop()[2].close()
+        for address in self.addresses:
+            pool = self._pools.pop((os.getpid(), address), None)
+            if pool:
+                pool.close()
 
     def leave(self, failed: Address) -> None:
         """Goes on to the next server."""
         self.present = self.addresses[(self.addresses.index(failed) + 1) % len(self.addresses)]
 
     def call(self, path: str, query: Mapping[str, object], body: bytes | None, seconds: float) -> dict[str, Any]:
-        """Asks the present server. All calls are idempotent."""
-        address = self.present
+        """Asks the present server."""
+        address, method = self.present, "GET" if body is None else "POST"
+        target, headers = address.target(path, query), self._headers(address, has_body=body is not None)
         try:
             with translated(address):
-                kept = self._take_idle(address)
-                if kept:
-                    try:
-                        return self._exchange(address, kept, path, query, body, seconds)
-                    except (ConnectionError, ssl.SSLEOFError, ssl.SSLZeroReturnError):
-                        pass  # a server closes idle connections
-                return self._exchange(address, self._connect(address, seconds), path, query, body, seconds)
+                response = self._pool(address).urlopen(method, target, body, headers, False, redirect=False, timeout=seconds)
+                check(response, address.url + path)
+                if not response.data.startswith(b"{"):
+                    raise Unsupported(f"{address.url}{path} answers with something else than JSON: check the address")
+                answer: dict[str, Any] = json.loads(response.data)
+                return answer
         except Unavailable:
             self.leave(address)
             raise
 
     @contextmanager
-    def stream(self, address: Address, path: str, query: Mapping[str, object], seconds: float) -> Iterator[HTTPResponse]:
-        with translated(address):
-            connection = self._connect(address, seconds)
-            try:
-                with self._ask(address, connection, path, query, None, seconds) as response:
-                    yield response
-            finally:
-                connection.close()
+    def stream(
+        self, address: Address, path: str, query: Mapping[str, object], seconds: float, hangup: Hangup
+    ) -> Iterator[HTTPResponse]:
+        connection = Connection(**self._way_to(address), timeout=seconds)
+        with translated(address), closing(connection):
+            connection.connect()
+            hangup.watch(connection.sock)
+            connection.request("GET", address.target(path, query), headers=self._headers(address), preload_content=False)
+            with closing(connection.getresponse()) as response:
+                check(response, address.url + path)
+                yield response
 
-    def _take_idle(self, address: Address) -> HTTPConnection | None:
-        with self._lock:
-            while self._idle:
-                process, to, connection = self._idle.pop()
-                if (process, to) == (os.getpid(), address):  # after a fork, two processes would mix up their answers
-                    return connection
-                connection.close()
-        return None
+    def _way_to(self, address: Address) -> dict[str, Any]:
+        return {"host": address.host, "port": address.port, "to": address, "trust": self._trust if address.is_secure else None}
 
-    def _exchange(
-        self, to: Address, connection: HTTPConnection, path: str, query: Mapping[str, object], body: bytes | None, seconds: float
-    ) -> dict[str, Any]:
-        try:
-            response = self._ask(to, connection, path, query, body, seconds)
-            text = response.read()
-            if not text.startswith(b"{"):
-                raise Unsupported(f"{to.url}{path} answers with something else than JSON: check the address")
-            answer: dict[str, Any] = json.loads(text)
-        except BaseException:
-            connection.close()
-            raise
-        if response.will_close or len(self._idle) >= IDLE_CONNECTIONS_MAX:
-            connection.close()
-        else:
-            self._idle.append((os.getpid(), to, connection))
-        return answer
+    def _pool(self, address: Address) -> Pool:
+        key = os.getpid(), address
+        return self._pools.get(key) or self._pools.setdefault(key, Pool(**self._way_to(address), maxsize=IDLE_CONNECTIONS_MAX))
 
-    def _connect(self, address: Address, seconds: float) -> HTTPConnection:
-        def dial() -> socket.socket:
-            plain = socket.create_connection((address.host, address.port), min(seconds, CONNECT_SECONDS))
-            try:
-                plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            except BaseException:
-                plain.close()
-                raise
-            return plain
-
-        connected = self._trust.connect(dial, address.host) if address.is_secure and self._trust else dial()
-        connection = HTTPConnection(address.host, address.port)
-        connection.sock = connected
-        connection.auto_open = 0  # or it would reconnect by itself, without TLS
-        return connection
-
-    def _ask(
-        self, to: Address, connection: HTTPConnection, path: str, query: Mapping[str, object], body: bytes | None, seconds: float
-    ) -> HTTPResponse:
-        headers = {} if body is None else {"Content-Type": "application/json"}
-        may_have_key = to.is_secure or self._is_key_given
+    def _headers(self, address: Address, has_body: bool = False) -> dict[str, str]:
+        headers = {"Content-Type": "application/json"} if has_body else {}
+        may_have_key = address.is_secure or self._is_key_given
         if self._key and may_have_key:
             headers["Authorization"] = f"Bearer {self._key}"
-        target = to.prefix + path + (f"?{urlencode(query)}" if query else "")
-        connection.sock.settimeout(seconds)
-        # A server that refuses a key does not read a large body. Its answer is there all the same, or reading fails too.
-        with suppress(ConnectionError, ssl.SSLEOFError):
-            connection.request("GET" if body is None else "POST", target, body, headers)
-        response = connection.getresponse()
-        if response.status not in (200, 204):
-            with response:
-                raise refusal_in(response, to.url + path)
-        return response
+        return headers
 
 
-def refusal_in(response: HTTPResponse, url: str) -> Error:
-    text = response.read(1 << 20)
+def check(response: BaseHTTPResponse, url: str) -> None:
+    if response.status not in (200, 204):
+        raise refusal_in(response, url)
+
+
+def refusal_in(response: BaseHTTPResponse, url: str) -> Error:
+    text = response.data
     try:
         return error_of(json.loads(text))
     except (ValueError, KeyError, TypeError, AttributeError):  # it is a proxy's, or that of a server without this route
@@ -236,17 +261,23 @@ def translated(address: Address) -> Iterator[None]:
     """Turns the failures of a connection into the package's errors."""
     try:
         yield
-    except ssl.SSLCertVerificationError as error:
-        raise Denied(f"{address.url} is not trusted: {error.verify_message}: give its key, or tls_dir") from None
-    except TimeoutError:
-        raise Silent(f"{address.url} does not answer") from None
-    except (OSError, HTTPException, json.JSONDecodeError) as error:
-        reason = getattr(error, "reason", None) or ""
-        if re.search("ALERT_.*(CERTIFICATE|UNKNOWN_CA)", reason):
-            raise Denied(f"{address.url} does not accept this client's certificate: {reason}: check tls_dir") from None
-        if reason in ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE"):
-            raise Unsupported(f"{address.url} does not speak TLS: check the address") from None
-        raise Unavailable(f"{address.url}: {error!r}") from None
+    except (OSError, HTTPException, HTTPError, json.JSONDecodeError) as error:
+        inner = [cause for cause in error.args if isinstance(cause, Exception)]  # urllib3 wraps it
+        raise failure_of(inner[0] if inner else error, address.url) from None
+
+
+def failure_of(error: Exception, url: str) -> Error:
+    if isinstance(error, ssl.SSLCertVerificationError):
+        return Denied(f"{url} is not trusted: {error.verify_message}: give its key, or tls_dir")
+    if isinstance(error, (TimeoutError, ReadTimeoutError)):
+        return Silent(f"{url} does not answer")
+    reason = getattr(error, "reason", None) or ""  # OpenSSL's name for it
+    is_about_certificate = "CERTIFICATE" in reason or reason.endswith("UNKNOWN_CA")
+    if "_ALERT_" in reason and is_about_certificate:
+        return Denied(f"{url} does not accept this client's certificate: {reason}: check tls_dir")
+    if reason in ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE"):
+        return Unsupported(f"{url} does not speak TLS: check the address")
+    return Unavailable(f"{url}: {error!r}")
 
 
 class Outage:

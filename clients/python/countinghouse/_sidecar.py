@@ -7,8 +7,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from ._errors import Conflict, Unavailable, WentBack
-from ._http import Outage, OutOfPlace, Servers, Silent
+from ._errors import Unavailable, Unsupported
+from ._http import Outage, Servers, Silent
+from ._queue import Kind, Request
 
 # A silent server is left after ANSWER_SECONDS_MIN. That time doubles with each silence, in case the work is only slow.
 ANSWER_SECONDS_MIN, ANSWER_SECONDS_MAX = 3.0, 48.0
@@ -75,34 +76,31 @@ class Sidecar:
         self.is_stopped = is_stopped
         self.trouble = ""  # why the last attempt has failed
 
-    def open(self, seconds: float) -> int:
-        """Returns the last stored sequence number, once that is durable."""
+    def open(self, seconds: float) -> Status:
+        """Returns when all that is stored is durable."""
         status = self.call("/v1/publish", self.body(0, '"durable":true'), seconds)
-        return status.sequence
+        if not status.run:
+            raise Unsupported(f"{self.servers.present.url} is of v0.8 or earlier: upgrade it before this package")
+        return status
+
+    def last(self, seconds: float) -> int:
+        return self.call("/v1/publish", self.body(0, '"durable":false'), seconds).sequence
 
     def status(self, seconds: float) -> Status:
         return self.call("/v1/status", None, seconds)
 
-    def publish(self, after: int, transactions: str, durable_sequence: int) -> None:
-        """Returns when the transactions are durable. So a takeover can lose nothing but a request that is sent again."""
-        self.store("/v1/publish", self.body(after, f'"durable":true,"transactions":[{transactions}]'), durable_sequence)
-
-    def list(self, after: int, listings: str, durable_sequence: int) -> None:
-        self.store("/v1/list", self.body(after, f'"listings":[{listings}]'), durable_sequence)
-
-    def store(self, path: str, body: bytes, durable_sequence: int) -> None:
-        try:
-            stored = self.call(path, body, math.inf).sequence
-        except OutOfPlace as refusal:
-            stored = self.status(math.inf).sequence
-            if stored >= durable_sequence:
-                raise Conflict(f"somebody else publishes as this engine: {refusal.cause}") from None
-        if stored < durable_sequence:
-            raise WentBack(
-                f"the store ends at transaction {stored}, although {durable_sequence} was durable: "
-                f"open a new writer, and publish again after {stored}",
-                stored,
-            )
+    def send(self, request: Request, author: int) -> Status:
+        parts, path = request.parts, "/v1/publish"
+        if not parts:
+            members = '"durable":true'
+        elif parts[0].kind is Kind.LISTINGS:
+            path, members = "/v1/list", f'"listings":[{parts[0].texts[0]}]'
+        elif parts[0].kind is Kind.OWN:
+            members = f'"transactions":[{",".join([",".join(part.texts) for part in parts])}]'
+        else:
+            texts = [f'{{"sequence":{n},{text}' for part in parts for n, text in zip(part.numbers, part.texts, strict=True)]
+            members = f'"author":{author},"transactions":[{",".join(texts)}]'
+        return self.call(path, self.body(request.after, f'"run":{request.run},{members}'), math.inf)
 
     def body(self, after: int, members: str) -> bytes:
         return f'{{"engine":{json.dumps(self.engine)},"after":{after},{members}}}'.encode()

@@ -53,6 +53,12 @@ def text_id(text: str) -> int:
     return max(int.from_bytes(hashlib.sha256(text.encode()).digest()[:8], "big") >> 1, 1)
 
 
+def plain(value: Any) -> Any:
+    """Returns Python's own value for a boolean or a number of numpy, and any other value as it is."""
+    kind = getattr(getattr(value, "dtype", None), "kind", None)
+    return value.item() if kind in ("b", "i", "u", "f") and value.shape == () else value
+
+
 def to_decimal(value: object) -> Decimal:
     if isinstance(value, (str, Decimal)):
         try:
@@ -62,7 +68,7 @@ def to_decimal(value: object) -> Decimal:
         if not amount.is_finite():
             raise ValueError(f"{value!r} is no decimal")
         return amount
-    if isinstance(value, float):
+    if isinstance(plain(value), float):
         raise TypeError(f"the float {value!r} is not exact: give a Decimal, a str or an int")
     return Decimal(to_integer(value))
 
@@ -90,7 +96,7 @@ def write_id(value: object) -> str:
 
 
 def write_bool(value: object) -> str:
-    if not isinstance(value, bool):
+    if not isinstance(plain(value), bool):
         raise TypeError(f"{value!r} is no bool")
     return "true" if value else "false"
 
@@ -104,9 +110,9 @@ def write_fields(fields: Mapping[str, object]) -> str:
     for key, value in fields.items():
         if isinstance(value, str):
             pairs += f",{quote(key)}:{quote(value)}"
-        elif isinstance(value, bool):
+        elif isinstance(plain(value), bool):
             pairs += f",{quote(key)}:{write_bool(value)}"
-        elif isinstance(value, (int, float, Decimal)):
+        elif isinstance(plain(value), (int, float, Decimal)):
             pairs += f',{quote(key)}:"{to_decimal(value):f}"'
         elif value is not None:
             raise TypeError(f"{key!r} is a {type(value).__name__}: give a str, an int, a Decimal or a bool")

@@ -1,52 +1,42 @@
-"""Keeps an engine's transactions until they are durable. A thread sends them, one request at a time."""
+"""Turns an engine's calls into parts for the sender."""
 
-import atexit
-import math
 import os
-import re
-import threading
-from collections import deque
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+import weakref
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from datetime import datetime, timedelta, timezone
-from time import monotonic, time_ns
+from threading import get_ident
+from time import time_ns
 from types import TracebackType
+from typing import SupportsIndex
 
-from ._errors import BufferFull, Conflict, Error, Refused, Unavailable
+from ._batch import Batch
 from ._event import Event, write
 from ._events import PUBLISHED, Listing, check_published
-from ._http import WARN_EVERY_SECONDS, Addresses, Directory, Servers, log
-from ._sidecar import Sidecar, Status
+from ._http import Addresses, Directory, Servers
+from ._queue import KEEPING_BYTES, Kind, Outcome, Part
+from ._sender import Sender
+from ._sidecar import Status
 from ._values import NUMBER_MAX, to_integer
 
 BUFFER_BYTES = 64 << 20
-REQUEST_BYTES_MAX = 2 << 20  # a larger transaction goes alone
-KEEPING_BYTES = 96  # what Python needs for a transaction beside its JSON
 EPOCH = datetime.fromtimestamp(0, timezone.utc)
-OWN_TIME = re.compile(r'^\{"time":\d+,')  # a time that the caller has given stands after the number
-
-
-@dataclass(slots=True)
-class Request:
-    """Transactions that follow each other, or the listings of one call."""
-
-    after: int
-    transactions: dict[int, str] = field(default_factory=dict)  # the JSON of each, by its number
-    listings: str = ""
-    size: int = 0
-    is_answered: bool = False
-    refusal: Refused | None = None  # of listings
+OWN, CHOSEN = Kind.OWN, Kind.CHOSEN
 
 
 class Writer:
-    """Stores the transactions of your engine through a sidecar or "countinghouse up". Any thread may use it.
+    """Stores the transactions of your engine through a sidecar or "countinghouse up". Any thread may use it, and a forked child.
 
     address is http://HOST:PORT or https://HOST:PORT, or a list of both sidecars of a pair. For https, key defaults to the
     variable COUNTINGHOUSE_KEY. tls_dir has tls.crt, tls.key and ca.crt, for a sidecar that asks for a certificate.
 
-    The writer sends again after each failure that may pass, and logs a warning. A call that must wait raises Unavailable
-    after timeout seconds without progress; math.inf is for ever. Any other failure stops the writer, and each later call
-    raises it. Then open a new writer, and go on after its sequence.
+    The writer keeps each transaction until it is durable, and publishing waits while that takes more than buffer_bytes.
+    It sends again after each failure that may pass, and logs a warning. A call gives up after timeout seconds without
+    progress; math.inf is for ever.
+
+    After WentBack, Fenced or Denied the writer has stopped, and each later call raises that error. Then open a new writer,
+    and go on after its sequence.
     """
 
     def __init__(
@@ -61,129 +51,118 @@ class Writer:
     ) -> None:
         if buffer_bytes <= 0 or not timeout > 0:
             raise ValueError("buffer_bytes and timeout must be above 0")
-        self._buffer_bytes, self._timeout = buffer_bytes, timeout
-        self._failure: BaseException | None = None
-        self._sidecar = Sidecar(Servers(address, key, tls_dir), engine, is_stopped=lambda: self._failure is not None)
-        try:
-            stored = self._sidecar.open(timeout)
-        except BaseException:
-            self._sidecar.servers.close()
-            raise
-
-        self._lock = threading.RLock()  # guards _failure and all below, but only the thread changes _durable
-        self._changed = threading.Condition(self._lock)
-        # Invariant: _durable ≤ _sequence, and _kept has all transactions between them, in the order of their calls.
-        self._sequence = self._durable = stored
-        self._kept: deque[Request] = deque()
-        self._filling: Request | None = None  # the last of _kept, while it may take more transactions
-        self._kept_bytes = 0
-        self._previous = stored  # the number in the last call of publish, which may have been a repeat
-        self._done = 0  # how many requests have left _kept
-        self._warned = -math.inf
-        self._is_closed = False
-        open_writers.add(self)
-        threading.Thread(target=self._run, name="countinghouse writer", daemon=True).start()
+        self._sender = Sender(Servers(address, key, tls_dir), engine, buffer_bytes, timeout)
+        self._batches = ContextVar[Batch | None]("batch", default=None)
+        writers.add(self)
 
     @property
     def sequence(self) -> int:
         """The number of the last published transaction, 0 for none. In a new writer it is durable: go on after it."""
-        return self._sequence
+        batch, head = self._batch(), self._sender.queue.head
+        return batch.part.last_after(head) if batch and batch.part else head
 
     @property
     def durable_sequence(self) -> int:
         """The number of the last durable transaction. The engine may drop its input up to there."""
-        return self._durable
+        return self._sender.queue.durable
 
-    def publish(self, sequence: int, *events: Event, time: int | datetime | None = None, block: bool = True) -> None:
-        """Takes the events as one transaction, and returns before it is stored.
+    def publish(
+        self,
+        sequence: SupportsIndex | Event | None,
+        /,
+        *events: Event,
+        time: SupportsIndex | datetime | None = None,
+        after: SupportsIndex | None = None,
+        durable: bool = False,
+    ) -> None:
+        """Takes the events as one transaction, and returns when the sidecar has it. Concurrent callers share a request.
 
-        time is in Unix nanoseconds, or has a zone. By default it is that of this call, however late the transaction is sent.
-        Numbers rise from 1 on, and may have gaps. A transaction whose number is not new is compared with the stored one.
+        Leave the sequence number out, and the writer takes the next one. Your own numbers rise from 1 on, and may have gaps.
+        A transaction whose number is not new is compared with the stored one. after is the number before it, which a
+        writer's first call must give if it skips any.
 
-        Only a full buffer makes the call wait. It raises BufferFull after the timeout, or at once without block. After that,
-        a TypeError or a ValueError, the transaction is not taken and the writer goes on.
+        time is in Unix nanoseconds, or has a zone. By default it is that of this call. With durable, the call returns
+        only when the transaction is durable.
+
+        After Refused, BufferFull, a TypeError or a ValueError, the transaction is not stored, and the writer goes on.
+        After InDoubt, the writer keeps trying to store it.
         """
-        if type(sequence) is not int:
-            sequence = to_integer(sequence)
-        if not 0 < sequence <= NUMBER_MAX:
-            raise ValueError(f"sequence {sequence}: use numbers from 1 to 2^63-1")
+        if type(sequence) is int:
+            number = sequence
+        elif sequence is None:
+            number = None
+        elif hasattr(sequence, "__index__"):
+            number = to_integer(sequence)
+        else:
+            number, events = None, (sequence, *events)
         if not events:
-            raise ValueError(f"transaction {sequence} has no events: add one, or skip the number")
+            raise ValueError("the transaction has no events: add one, or skip the number")
         for event in events:
             if type(event) not in PUBLISHED:
                 check_published(event)
         written = write(events[0]) if len(events) == 1 else ",".join(map(write, events))
-        if time is not None:
-            text = f'{{"sequence":{sequence},"time":{nanoseconds(time)},"events":[{written}]}}'
-        elif sequence > self._sequence:
-            text = f'{{"time":{time_ns()},"sequence":{sequence},"events":[{written}]}}'  # see OWN_TIME
+        if number is None:  # its time is compared, which tells it from an equal transaction of another process
+            kind, text = CHOSEN, f'"time":{time_ns() if time is None else nanoseconds(time)},"events":[{written}]}}'
+        elif not 0 < number <= NUMBER_MAX:
+            raise ValueError(f"sequence {number}: use numbers from 1 to 2^63-1")
+        elif time is None:
+            kind, text = OWN, f'{{"sequence":{number},"callTime":{time_ns()},"events":[{written}]}}'
         else:
-            text = f'{{"sequence":{sequence},"events":[{written}]}}'
-        size = len(text) + KEEPING_BYTES
-        with self._lock:
-            if self._kept_bytes + size > self._buffer_bytes:
-                self._await_room(sequence, size, block)
-            if self._failure or self._is_closed:
-                self._check_open()
-            is_new = sequence > self._sequence
-            after = self._sequence if is_new else min(self._previous, sequence - 1)
-            request = self._filling
-            if request is None or after != self._previous or request.size + size > REQUEST_BYTES_MAX:
-                request = Request(after)
-                self._changed.notify_all()
-            # Only the last step is a call, so Ctrl-C cannot leave the transaction half taken.
-            request.transactions[sequence] = text
-            request.size += size
-            self._kept_bytes += size
-            self._previous = sequence
-            if is_new:
-                self._sequence = sequence
-            if request is not self._filling:
-                self._filling = request
-                self._kept.append(request)
+            kind, text = OWN, f'{{"sequence":{number},"time":{nanoseconds(time)},"events":[{written}]}}'
+        follows = None if after is None else predecessor(after, number)
+        batch = self._batches.get()
+        if batch is None or batch.thread != get_ident():  # as in _batch, whose call a fast loop would feel
+            part = Part(kind, Outcome(), [text], [number] if number else [], len(text) + KEEPING_BYTES)
+            self._sender.store(part, follows, durable)
+        elif durable:
+            raise ValueError("a call in a batch does not wait: leave durable out, and call flush")
+        else:
+            batch.add(kind, number, text, follows)
+
+    @contextmanager
+    def batch(self) -> Iterator[None]:
+        """Lets this thread's calls of publish return at once, and sends them in large requests.
+
+        The sidecar has them all when the block ends, also if it ends with an exception. If some are refused, the others are
+        stored, and the end of the block raises Refused. But after a Conflict over your own number, no later one is stored.
+        """
+        if self._batch():
+            yield
+            return
+        batch = Batch(self._sender)
+        self._batches.set(batch)
+        try:
+            yield
+        finally:
+            batch.thread = None
+            self._batches.set(None)
+            if batch.sender is self._sender:  # or a child has left its parent's block
+                batch.end()
 
     def list(self, *listings: Listing) -> None:
-        """States the terms of instruments after the last published transaction, and waits until that is durable.
-
-        If it raises Refused, the writer goes on.
-        """
+        """States the terms of instruments after the last published transaction, and waits until that is durable."""
         if not all(isinstance(listing, Listing) for listing in listings):
             raise TypeError("give Listings, each as an argument")
         text = ",".join(map(write, listings))
-        with self._lock:
-            self._check_open()
-            call, self._filling = Request(self._sequence, listings=text), None
-            self._changed.notify_all()
-            self._kept.append(call)
-            self._await(lambda: call.is_answered, Unavailable, "the listings are not durable yet")
-        if call.refusal:
-            raise call.refusal
+        self._hand_over()
+        self._sender.store_listings(Part(Kind.LISTINGS, Outcome(), [text], [], len(text) + KEEPING_BYTES))
 
     def flush(self) -> None:
         """Waits until all that was published is durable. After Unavailable, the writer keeps trying."""
-        with self._lock:
-            if self._failure and not self._is_closed:
-                self._check_open()
-            target = self._done + len(self._kept)
-            self._await(lambda: self._done >= target, Unavailable, f"transaction {self._sequence} is not durable")
+        self._hand_over()
+        self._sender.flush()
 
     def status(self) -> Status:
         """Asks the sidecar, for example how far the backup is."""
-        self._check_open()
-        return self._sidecar.status(self._timeout)
+        self._sender.check_open()
+        return self._sender.sidecar.status(self._sender.timeout)
 
     def close(self) -> None:
         """Waits until all that was published is durable, and stops. If it raises, some transactions may not be stored."""
-        with self._lock:
-            if self._is_closed:
-                return
-            self._is_closed = True
-            try:
-                self.flush()
-            finally:
-                self._failure = self._failure or Error("the writer is closed")
-                self._changed.notify_all()
-                open_writers.discard(self)
+        try:
+            self._hand_over()
+        finally:
+            self._sender.close()
 
     def __enter__(self) -> "Writer":
         return self
@@ -197,110 +176,34 @@ class Writer:
             error.__traceback__ = traceback
 
     def __repr__(self) -> str:
-        return f"<Writer of {self._sidecar.engine!r}, at {self._sequence}, durable through {self._durable}>"
+        return f"<Writer of {self._sender.sidecar.engine!r}, at {self.sequence}, durable through {self.durable_sequence}>"
 
-    def _check_open(self) -> None:
-        if self._failure:
-            raise self._failure.with_traceback(None)
-        if self._is_closed:
-            raise Error("the writer is closed")
+    def _batch(self) -> Batch | None:
+        """A thread or a task may have inherited its context from a block that is not its own, or has ended."""
+        batch = self._batches.get()
+        return batch if batch and batch.thread == get_ident() else None
 
-    def _await_room(self, sequence: int, size: int, block: bool) -> None:
-        def has_room() -> bool:
-            return self._kept_bytes + size <= self._buffer_bytes or not self._kept
+    def _hand_over(self) -> None:
+        batch = self._batch()
+        if batch:
+            batch.hand_over()
 
-        self._check_open()
-        if has_room():
-            return
-        problem = f"the buffer of {self._buffer_bytes} bytes is full, so transaction {sequence} is not taken"
-        if not block:
-            raise BufferFull(self._explain(problem))
-        if monotonic() - self._warned >= WARN_EVERY_SECONDS:
-            log.warning("countinghouse: %s", self._explain("the buffer is full, so publishing waits"))
-            self._warned = monotonic()
-        self._await(has_room, BufferFull, problem)
-
-    def _await(self, is_reached: Callable[[], bool], late: type[Unavailable], problem: str) -> None:
-        """The caller holds the lock. The timeout begins anew whenever something becomes durable."""
-        done, end = self._done, monotonic() + self._timeout
-        while not is_reached():
-            if self._failure:
-                self._check_open()
-            if self._done != done:
-                done, end = self._done, monotonic() + self._timeout
-            left = end - monotonic()
-            if left <= 0:
-                raise late(self._explain(f"{problem} after {self._timeout:g} s"))
-            self._changed.wait(min(left, threading.TIMEOUT_MAX))
-
-    def _explain(self, problem: str) -> str:
-        trouble = self._sidecar.trouble or "the sidecar has not answered yet"
-        return f"{problem}; the last durable transaction is {self._durable}: {trouble}"
-
-    # The rest runs in the writer's thread.
-
-    def _run(self) -> None:
-        try:
-            while self._send_next():
-                pass
-        except BaseException as failure:
-            with self._lock:
-                is_news = self._failure is None
-                self._failure = self._failure or failure
-                self._changed.notify_all()
-            if is_news:  # the engine may not call again for hours
-                log.error("countinghouse: the writer has stopped after transaction %d: %s", self._durable, failure)
-        finally:
-            self._sidecar.servers.close()
-
-    def _send_next(self) -> bool:
-        with self._lock:
-            self._changed.wait_for(lambda: self._kept or self._failure)
-            if self._failure:
-                return False
-            request = self._kept[0]
-            if request is self._filling:
-                self._filling = None
-        if request.transactions:
-            self._send(request.after, [*request.transactions], [*request.transactions.values()])
-        else:
-            try:
-                self._sidecar.list(request.after, request.listings, self._durable)
-            except Refused as refusal:
-                request.refusal = refusal
-        with self._lock:
-            request.is_answered = True
-            self._kept.popleft()
-            self._kept_bytes -= request.size
-            self._done += 1
-            self._changed.notify_all()
-        return True
-
-    def _send(self, after: int, sequences: Sequence[int], texts: Sequence[str]) -> None:
-        """If a request is refused, its halves are sent. That finds the refused transaction, and stores all before it."""
-        try:
-            self._store(after, texts)
-        except Refused as refusal:
-            if len(sequences) == 1:
-                cause = re.sub(rf"^(countinghouse: )?(sequence {sequences[0]}: )?", "", refusal.cause)
-                raise type(refusal)(cause, sequences[0]) from None
-        else:
-            self._durable = max(self._durable, sequences[-1])
-            return
-        half = len(sequences) // 2
-        self._send(after, sequences[:half], texts[:half])
-        self._send(sequences[half - 1], sequences[half:], texts[half:])
-
-    def _store(self, after: int, texts: Sequence[str]) -> None:
-        try:
-            self._sidecar.publish(after, ",".join(texts), self._durable)
-        except Conflict:
-            # The last request of a killed engine may have arrived late. Its transactions differ only in the times that we gave.
-            self._sidecar.publish(after, ",".join(OWN_TIME.sub("{", text) for text in texts), self._durable)
+    def _begin_in_child(self) -> None:
+        self._sender = self._sender.forked()
+        self._batches = ContextVar("batch", default=None)
 
 
-def nanoseconds(time: int | datetime) -> int:
+def predecessor(after: SupportsIndex, number: int | None) -> int:
+    follows = to_integer(after)
+    if number is None or not 0 <= follows < number:
+        raise ValueError(f"after={follows} needs a higher sequence number of your own")
+    return follows
+
+
+def nanoseconds(time: SupportsIndex | datetime) -> int:
     if not isinstance(time, datetime):
+        if not hasattr(time, "__index__"):
+            raise TypeError(f"a {type(time).__name__} is no time: give Unix nanoseconds as an int, or a datetime with a zone")
         stamp = to_integer(time)
     elif time.utcoffset() is None:
         raise ValueError(f"the time {time} has no zone")
@@ -311,26 +214,13 @@ def nanoseconds(time: int | datetime) -> int:
     return stamp
 
 
-open_writers: set[Writer] = set()
+writers = weakref.WeakSet[Writer]()
 
 
-@atexit.register
-def close_all() -> None:
-    """Finishes the writers that a program has left open. Python keeps its exit code whatever happens here."""
-    for writer in list(open_writers):
-        try:
-            writer.close()
-        except Exception as error:
-            log.critical("countinghouse: transactions after %d may be lost: %s", writer.durable_sequence, error)
-
-
-def disown_all() -> None:
-    """A forked child has no thread that would send its transactions."""
-    while open_writers:
-        writer = open_writers.pop()
-        writer._lock = threading.RLock()
-        writer._failure, writer._is_closed = Error("the writer belongs to the parent process: open one after the fork"), True
+def begin_in_child() -> None:
+    for writer in writers:
+        writer._begin_in_child()
 
 
 if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=disown_all)
+    os.register_at_fork(after_in_child=begin_in_child)

@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from countinghouse import _http
 from programs import Site
 
 
@@ -20,3 +21,8 @@ def environment(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setenv(name, "http://127.0.0.1:0")
     for name in "no_proxy", "NO_PROXY", "COUNTINGHOUSE_KEY":
         monkeypatch.delenv(name, raising=False)
+
+
+@pytest.fixture(autouse=True)
+def short_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(_http, "PAUSE_SECONDS_MAX", _http.PAUSE_SECONDS_MIN)

@@ -6,6 +6,7 @@ import signal
 import socket
 import ssl
 import subprocess
+import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -25,8 +26,18 @@ def trade(n: int) -> ch.Trade:
 
 
 def publish(w: ch.Writer, last: int) -> None:
-    for n in range(w.sequence + 1, last + 1):
-        w.publish(n, trade(n))
+    with w.batch():
+        for n in range(w.sequence + 1, last + 1):
+            w.publish(n, trade(n))
+
+
+def engine(url: str | list[str], script: str, **variables: object) -> subprocess.Popen[str]:
+    """Runs a script in a process of its own."""
+    opening = "import itertools, multiprocessing\nfrom concurrent.futures import ThreadPoolExecutor\nfrom programs import *\n"
+    opening += f"globals().update({variables | {'url': url}!r})\n"
+    path = {"PYTHONPATH": os.pathsep.join([str(Path(__file__).parent), str(Path(ch.__file__).parents[1])])}
+    command, pipe = [sys.executable, "-c", opening + script], subprocess.PIPE
+    return subprocess.Popen(command, env=os.environ | path, text=True, stdin=pipe, stdout=pipe, stderr=pipe)
 
 
 def trades_in(transactions: Iterator[ch.Transaction]) -> Iterator[tuple[int, ch.Id]]:

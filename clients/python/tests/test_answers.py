@@ -1,12 +1,16 @@
 """Answers that a real server gives only after hours, or in another release."""
 
 import json
+import socket
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from decimal import Decimal
 
 import pytest
 
 import countinghouse as ch
-from programs import answer, scripted, trade
+from countinghouse import _http
+from programs import PATIENCE_SECONDS, answer, publish, scripted, trade
 
 
 def stream(*messages: tuple[str, object], is_cut: bool = False) -> bytes:
@@ -59,16 +63,44 @@ def test_a_lookup_skips_only_the_pages_that_say_nothing() -> None:
     assert asked[1] == "/v1/fills?account=7&limit=50&before=p"
 
 
+def opened(sequence: int) -> bytes:
+    return answer({"sequence": str(sequence), "durableSequence": str(sequence), "run": "7"})
+
+
 def test_the_writer_waits_out_a_full_backlog_and_a_proxy_but_not_a_replaced_key() -> None:
     answers = [
-        answer({"sequence": "0"}),
+        opened(0),
         answer({"code": 8, "message": "full"}, 429),
         answer("a proxy's page", 502),
-        answer({"sequence": "1"}),
+        opened(1),
         answer({"code": 16, "message": "the key is replaced"}, 401),
     ]
     with scripted(*answers) as (url, _), pytest.raises(ch.Denied, match="replaced"), ch.Writer(url) as w:
         w.publish(1, trade(1))
-        w.flush()
         w.publish(2, trade(2))
     assert w.durable_sequence == 1
+
+
+def test_a_batch_passes_a_proxy_that_takes_only_small_requests() -> None:
+    with scripted(opened(0), answer("too large", 413), opened(2), opened(4)) as (url, _), ch.Writer(url) as w:
+        publish(w, 4)
+    assert w.durable_sequence == 4
+
+
+def test_a_sidecar_of_the_last_release_is_named() -> None:
+    with scripted(answer({"sequence": "0"})) as (url, _), pytest.raises(ch.Unsupported, match=r"v0\.8 or earlier: upgrade it"):
+        ch.Writer(url)
+
+
+def test_a_connection_that_was_idle_is_not_trusted(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Like a firewall that has forgotten it, the server answers nothing more on a connection."""
+    with socket.create_server(("127.0.0.1", 0)) as server, ExitStack() as held, ThreadPoolExecutor() as pool:
+        server.settimeout(PATIENCE_SECONDS)
+        lookups = held.enter_context(ch.Lookups(f"http://127.0.0.1:{server.getsockname()[1]}"))
+        monkeypatch.setattr(_http, "IDLE_SECONDS_MAX", 0)
+        for _ in range(2):
+            call = pool.submit(lookups.fills, 1)
+            connection = held.enter_context(server.accept()[0])
+            connection.recv(1 << 16)
+            connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}")
+            assert call.result().found == []

@@ -50,7 +50,7 @@ def test_every_event_comes_back(site: Site) -> None:
     listing = ch.Listing("L", tick="0.25", base="L", quote="USD", lot="0.01", fields={"strike": "7"})
     with ch.Writer(url, engine="spot") as w:
         w.list(listing)
-        w.publish(5, *EVENTS, time=at)
+        w.publish(5, *EVENTS, time=at, after=0)
     assert w.durable_sequence == 5
     first, *_, last = ch.follow(url, corrections=True, until_now=True)
     assert (last.sequence, last.cluster) == (5, "spot")
