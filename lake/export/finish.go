@@ -28,6 +28,9 @@ func (x *Exporter) Finish(ctx context.Context) error {
 	through, err := x.Export(exporting)
 	if err == nil {
 		x.Log.Info("the lake has all records", "through", through)
+		if err := x.present.Finish(exporting); err != nil {
+			x.Log.Warn("no last checkpoint of the present was written", "error", err)
+		}
 		return nil
 	}
 	through = x.metrics.exported()
