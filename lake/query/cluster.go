@@ -43,6 +43,8 @@ type cluster struct {
 	census     census
 	unlisted   bool
 
+	checkpoints checkpoints
+
 	lakeIsDamaged, liveIsDamaged atomic.Bool // since the last refresh; see forgetDamaged
 
 	mu  sync.Mutex // guards now, and the users of cuts and files

@@ -88,8 +88,8 @@ var (
 	}
 )
 
-// present holds, by column, the rows in which it has a value. Earlier releases store zero and false there as null.
-var present = map[string]string{
+// valued holds, by column, the rows in which it has a value. Earlier releases store zero and false there as null.
+var valued = map[string]string{
 	"old_price_ticks": "event = 'amend'", "old_volume": "event = 'amend'", "kept_priority": "event = 'amend'",
 	"trigger_price": "trigger IS NOT NULL", "trigger_price_ticks": "trigger IS NOT NULL", "cancel_own": "trigger IS NOT NULL",
 	"currency_decimals": "event IN ('open', 'sequence')", "pooled_limit": "true", "cost_by_lot": "true",
@@ -137,7 +137,7 @@ func (c *cut) shownAs(t *tables.Table, name string, price bool) string {
 	words := laterWords[name]
 	if stated := c.ifStated(t, name); stated != "" {
 		name = stated
-	} else if rows, optional := present[name]; optional {
+	} else if rows, optional := valued[name]; optional {
 		name = fmt.Sprintf("coalesce(%s, if(%s, cast_to_type(0, %[1]s), NULL))", name, rows)
 	}
 	switch kind, id := idColumns[name]; {

@@ -27,6 +27,7 @@ import (
 	"github.com/duckdb/duckdb-go/v2"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/countinghouse/countinghouse/feed/present"
 	"github.com/countinghouse/countinghouse/lake/internal/space"
 	"github.com/countinghouse/countinghouse/lake/internal/venue"
 	"github.com/countinghouse/countinghouse/lake/metrics"
@@ -91,11 +92,12 @@ type Engine struct {
 	copies   *filecache.Cache
 	checked  *checked.Files
 	// These are the constants, except in tests.
-	fewFiles       int
-	chosenFilesMax int
-	aheadBytesMax  int64
-	metrics        *metrics.Set
-	files          prometheus.Gauge
+	fewFiles        int
+	checkpointsFrom uint64
+	chosenFilesMax  int
+	aheadBytesMax   int64
+	metrics         *metrics.Set
+	files           prometheus.Gauge
 
 	mu        sync.Mutex
 	listed    []*cluster             // without Config.Clusters it has one, and never changes
@@ -131,6 +133,7 @@ func Open(c Config) (*Engine, error) {
 	}
 	e := &Engine{Config: c, dir: dir, lock: lock, described: make(map[[2]string][]Column), chosenFilesMax: chosenFilesMax}
 	e.checked, e.fewFiles, e.aheadBytesMax = checked.New(checkedFilesMax), fewFiles, aheadBytesMax
+	e.checkpointsFrom = present.CheckpointRecordsMin
 	e.zoneNames = sync.OnceValue(e.listZones)
 	e.findLakes()
 	e.metrics = metrics.New("sql")

@@ -30,7 +30,7 @@ import (
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
-	"github.com/countinghouse/countinghouse/lake/finder"
+	lakefinder "github.com/countinghouse/countinghouse/lake/finder"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/lake/restore"
@@ -46,7 +46,7 @@ var noLog = slog.New(slog.DiscardHandler)
 // serveLakes serves lakes by the names of their clusters, and returns the address.
 func serveLakes(t *testing.T, lakes map[string]*warehouse.Lake) (address string, stop func()) {
 	l := must(net.Listen("tcp", "127.0.0.1:0"))
-	server, found := grpc.NewServer(grpc.WaitForHandlers(true)), finder.New(func(_ context.Context, cluster string) ([]*warehouse.Lake, error) {
+	server, found := grpc.NewServer(grpc.WaitForHandlers(true)), lakefinder.New(func(_ context.Context, cluster string) ([]*warehouse.Lake, error) {
 		return []*warehouse.Lake{lakes[cluster]}, nil
 	})
 	lakepb.RegisterLakeServer(server, found)

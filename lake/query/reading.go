@@ -18,6 +18,7 @@ type reading struct {
 	planning bool                        // the statement is only planned; see standIn
 	// underived leaves out the derived columns, and so lets DuckDB read finished and unfinished files together.
 	underived bool
+	chosen    chosen
 
 	*progress
 }

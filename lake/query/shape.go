@@ -27,6 +27,8 @@ var (
 	auditSQL string
 	//go:embed book.sql
 	bookSQL string
+	//go:embed checkpoints.sql
+	checkpointsSQL string
 	//go:embed statement.sql
 	statementSQL string
 	//go:embed foreign_statement.sql
@@ -36,7 +38,7 @@ var (
 // The scripts are templates of a shape. Each statement ends with a semicolon at the end of a line.
 var (
 	notesScript = template.Must(template.New("notes").Parse(notesSQL + "{{if .Foreign}}" + foreignSQL + "{{end}}"))
-	viewScript  = template.Must(template.New("views").Parse(publicSQL + viewsSQL + auditSQL + bookSQL + foreignStatementSQL + "{{if not .Foreign}}" + statementSQL + "{{end}}"))
+	viewScript  = template.Must(template.New("views").Parse(publicSQL + viewsSQL + auditSQL + checkpointsSQL + bookSQL + foreignStatementSQL + "{{if not .Foreign}}" + statementSQL + "{{end}}"))
 )
 
 // viewMacros has the parameters of the views, which are the same for every shape.
@@ -68,6 +70,11 @@ type shape struct {
 	LotDecimals int
 	HasVolumes  bool // with PartialLots: some event was sent in lots, so a lot that is not stated counts as 1
 
+	// Checkpoints means that the lake is large enough to have checkpoints of the present. Their rows need the types below.
+	Checkpoints            bool
+	OrderType, AccountType string
+	MoneyDecimals          int
+
 	idShape
 }
 
@@ -96,6 +103,7 @@ func (c *cut) shape() shape {
 	if !k.foreign && len(k.pairs) > 0 {
 		s.Pairs, s.QuantityDecimals = true, k.baseDecimals
 	}
+	c.shapeCheckpoints(&s)
 	return s
 }
 
@@ -122,7 +130,7 @@ var mention = regexp.MustCompile(`(temp\.main\.|TEMP VIEW )\w+|\w+\(`)
 // compile returns the script of a shape, in which all names begin with a prefix.
 func (s shape) compile(prefix string) script {
 	views, _ := definitions(s.linked(s.render(viewScript)))
-	statements := slices.Concat(views, s.render(notesScript), strings.Split(numericMacros, ";\n"))
+	statements := slices.Concat(views, s.scopedWithoutCheckpoints(), s.render(notesScript), strings.Split(numericMacros, ";\n"))
 	isOurs := map[string]bool{keyMacro: true, shownMacro: true}
 	for _, t := range tables.All {
 		isOurs[storedName(t)] = true

@@ -119,17 +119,19 @@ FROM b JOIN internal_steps() USING (instrument) ORDER BY instrument, trading_day
 -- What every account held at a time. Instruments that exchange assets have no positions: see assets_at. A position is null if the last
 -- update has not stated it.
 CREATE OR REPLACE TEMP MACRO positions_at(moment := 'infinity') AS TABLE
-WITH last AS (
+WITH updates AS NOT MATERIALIZED (
+  FROM temp.main.stored_account_updates WHERE {{.After "positions"}}{{if .Checkpoints}} UNION ALL BY NAME FROM internal_kept_positions({{.Checkpoint "positions"}}){{end}}
+), last AS (
   SELECT account, instrument, max(global_seq) AS global_seq
 {{- if .Foreign}}, max(account_text) AS account_text, arg_max_null(long_today, global_seq) AS long_today, arg_max_null(short_today, global_seq) AS short_today,
          arg_max(realised, global_seq) AS realised, arg_max(fees, global_seq) AS fees
-  FROM temp.main.stored_account_updates u WHERE time <= as_moment(moment)
-    AND NOT EXISTS (FROM temp.main.stored_trading_states d WHERE delisted AND d.instrument = u.instrument AND d.global_seq > u.global_seq AND d.time <= as_moment(moment))
-{{- else}} FROM temp.main.stored_account_updates WHERE time <= as_moment(moment)
+  FROM updates u
+  WHERE NOT EXISTS (FROM temp.main.stored_trading_states d WHERE delisted AND d.instrument = u.instrument AND d.global_seq > u.global_seq AND d.time <= as_moment(moment))
+{{- else}} FROM updates
 {{- end}} GROUP BY account, instrument
 )
 SELECT {{.ID "" "account"}}, instrument, {{template "position" .}}, realised, fees
-FROM {{if not .Foreign}}temp.main.stored_account_updates JOIN last USING (account, instrument, global_seq){{else}}last{{end}}
+FROM {{if not .Foreign}}updates JOIN last USING (account, instrument, global_seq){{else}}last{{end}}
 WHERE {{if .Foreign}}coalesce(long_today <> 0 OR short_today <> 0, long_today IS NULL AND short_today IS NULL){{else}}long_today + long_history + short_today + short_history <> 0
   AND instrument NOT IN (SELECT instrument FROM temp.main.stored_trading_states WHERE base IS NOT NULL){{end}} ORDER BY account, instrument;
 
@@ -139,12 +141,15 @@ CREATE OR REPLACE TEMP MACRO internal_balance_seq(event, global_seq) AS {{if .Fo
 -- The money of every account at a time.
 CREATE OR REPLACE TEMP MACRO balances_at(moment := 'infinity') AS TABLE
 WITH states AS (
-  SELECT account, global_seq, balance{{if .Foreign}}, account_text{{end}} FROM temp.main.stored_account_updates WHERE time <= as_moment(moment)
-  UNION ALL SELECT account, internal_balance_seq(event, global_seq), balance{{if .Foreign}}, account_text{{end}} FROM temp.main.stored_cash_movements WHERE account <> 0 AND time <= as_moment(moment)
+  SELECT account, global_seq, balance{{if .Foreign}}, account_text{{end}} FROM temp.main.stored_account_updates WHERE {{.After "money"}}
+  UNION ALL SELECT account, internal_balance_seq(event, global_seq), balance{{if .Foreign}}, account_text{{end}} FROM temp.main.stored_cash_movements WHERE account <> 0 AND {{.After "money"}}
 {{- if .Assets}}
-  UNION ALL SELECT account, global_seq, amount, account_text FROM temp.main.stored_asset_entries WHERE event = 'balance' AND coalesce(asset, {{.Currency}}) = {{.Currency}} AND time <= as_moment(moment)
+  UNION ALL SELECT account, global_seq, amount, account_text FROM temp.main.stored_asset_entries WHERE event = 'balance' AND coalesce(asset, {{.Currency}}) = {{.Currency}} AND {{.After "money"}}
 {{- else if not .Foreign}}
-  UNION ALL SELECT account, global_seq, balance FROM temp.main.stored_adjustments WHERE time <= as_moment(moment)
+  UNION ALL SELECT account, global_seq, balance FROM temp.main.stored_adjustments WHERE {{.After "money"}}
+{{- end}}
+{{- if .Checkpoints}}
+  UNION ALL FROM internal_kept_money({{.Checkpoint "money"}})
 {{- end}}
 ), last AS (
   SELECT account, arg_max(balance, global_seq) AS balance{{if .Foreign}}, max(account_text) AS account_text{{end}} FROM states GROUP BY account
@@ -167,17 +172,21 @@ CREATE OR REPLACE TEMP MACRO assets_at(moment := 'infinity') AS TABLE
 {{- if .Foreign}}
 WITH last AS (
   SELECT account, asset, arg_max(amount, global_seq) AS balance, arg_max_null(locked, global_seq) AS locked, max(account_text) AS account_text
-  FROM temp.main.stored_asset_entries WHERE event = 'balance' AND {{.IsSentEntry}} AND time <= as_moment(moment) GROUP BY account, asset
+  FROM (FROM temp.main.stored_asset_entries WHERE {{.After "assets"}}{{if .Checkpoints}} UNION ALL BY NAME FROM internal_kept_assets({{.Checkpoint "assets"}}){{end}})
+  WHERE event = 'balance' AND {{.IsSentEntry}} GROUP BY account, asset
 )
 SELECT {{.ID "" "account"}}, asset, balance, locked FROM last ORDER BY account, asset
 {{- else}}
 WITH traded AS ( -- these columns have balances there
-  SELECT account, base, long_today, quote, short_today, global_seq FROM temp.main.stored_account_updates JOIN internal_pairs() USING (instrument) WHERE time <= as_moment(moment)
+  SELECT account, base, long_today, quote, short_today, global_seq FROM temp.main.stored_account_updates JOIN internal_pairs() USING (instrument) WHERE {{.After "assets"}}
 ), states AS (
   SELECT account, base AS asset, long_today AS units, global_seq FROM traded
   UNION ALL SELECT account, quote, short_today, global_seq FROM traded WHERE quote IS NOT NULL
-  UNION ALL SELECT account, asset, asset_balance_units, global_seq FROM temp.main.stored_cash_movements WHERE asset IS NOT NULL AND time <= as_moment(moment)
-  UNION ALL SELECT account, asset, asset_balance_units, global_seq FROM temp.main.stored_adjustments WHERE asset IS NOT NULL AND time <= as_moment(moment)
+  UNION ALL SELECT account, asset, asset_balance_units, global_seq FROM temp.main.stored_cash_movements WHERE asset IS NOT NULL AND {{.After "assets"}}
+  UNION ALL SELECT account, asset, asset_balance_units, global_seq FROM temp.main.stored_adjustments WHERE asset IS NOT NULL AND {{.After "assets"}}
+{{- if .Checkpoints}}
+  UNION ALL SELECT account, asset, units, global_seq FROM internal_kept_assets({{.Checkpoint "assets"}})
+{{- end}}
 ), last AS (
   SELECT account, asset, arg_max(units, global_seq) AS units FROM states GROUP BY account, asset
 )
