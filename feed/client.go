@@ -42,10 +42,11 @@ type Client struct {
 	// StuckMax, if set, ends a request with UntilNow whose attempts have failed at one position for that long.
 	StuckMax time.Duration
 
-	read   func(context.Context, *feedpb.FollowRequest, Yield) error
-	invoke invoker
-	close  func()
-	log    *slog.Logger
+	read    func(context.Context, *feedpb.FollowRequest, Yield) error
+	invoke  invoker
+	present presenter
+	close   func()
+	log     *slog.Logger
 }
 
 // OfShards returns a client that reads the shards of a map, and follows changes of that file. source may be nil.
@@ -69,7 +70,7 @@ func OfShards(path, lakeServer string, source *identity.Source, log *slog.Logger
 	go file.Follow(ctx, storage)
 	shards := Source{Storage: storage, Lake: lake, known: new(knowledge)}
 	server := NewServer(shards, seesAll)
-	return &Client{read: shards.Read, invoke: server.invoke, log: log, close: func() {
+	return &Client{read: shards.Read, invoke: server.invoke, present: server.present, log: log, close: func() {
 		server.Stop()
 		cancel()
 		lake.Close()
@@ -100,7 +101,7 @@ func ofServers(addresses []string, transport grpc.DialOption, log *slog.Logger) 
 	if err != nil {
 		return nil, err
 	}
-	return &Client{log: log, close: a.close, read: s.read, invoke: a.invoke}, nil
+	return &Client{log: log, close: a.close, read: s.read, invoke: a.invoke, present: a.readPresent}, nil
 }
 
 // transportOf accepts the identities that gateways and sidecars have, except those of other traders.
@@ -182,6 +183,12 @@ func decode(data []byte, to proto.Message) error {
 		return d.Page(wire.Read(data), to)
 	case *feedpb.Transaction:
 		return d.Transaction(wire.Read(data), to)
+	case *feedpb.HoldingsResponse:
+		return d.HoldingsResponse(wire.Read(data), to)
+	case *feedpb.DepthResponse:
+		return d.DepthResponse(wire.Read(data), to)
+	case *feedpb.PresentPart:
+		return d.PresentPart(wire.Read(data), to)
 	}
 	return proto.Unmarshal(data, to)
 }

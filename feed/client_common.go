@@ -34,7 +34,7 @@ func OfClusters(path, lakeServer string, dial catalog.DialExchange, log *slog.Lo
 		common.Close()
 		lake.Close()
 	}
-	return &Client{log: log, close: end, invoke: server.invoke, read: func(ctx context.Context, req *feedpb.FollowRequest, yield Yield) error {
+	return &Client{log: log, close: end, invoke: server.invoke, present: server.present, read: func(ctx context.Context, req *feedpb.FollowRequest, yield Yield) error {
 		return common.read(ctx, Everybody, req, yield)
 	}}, nil
 }

@@ -25,8 +25,9 @@ const learnedMax = 1 << 20
 
 // knowledge is what the lookups in one cluster share. The zero value knows nothing.
 type knowledge struct {
-	now  atomic.Pointer[memory]
-	lake atomic.Pointer[lakeEnd] // of a cluster that has ended, at its last search
+	present watch
+	now     atomic.Pointer[memory]
+	lake    atomic.Pointer[lakeEnd] // of a cluster that has ended, at its last search
 }
 
 // lakeEnd says how far a lake went.

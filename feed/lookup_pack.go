@@ -46,7 +46,7 @@ func (s lookupService) Ask(ctx context.Context, pack *feedpb.Questions) (*feedpb
 	if _, err := s.server.viewer(ctx); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(context.WithValue(ctx, packKey{}, true), packWait)
+	ctx, cancel := context.WithTimeout(context.WithValue(withArrival(ctx), packKey{}, true), packWait)
 	defer cancel()
 	answers := make([]*feedpb.Answer, len(pack.Questions))
 	var bytes atomic.Int64

@@ -26,6 +26,9 @@ const (
 	OrderEvents
 	Transfers
 	OrderStates
+	Holdings
+	Depth
+	Present
 )
 
 // lookups describes each Lookup.
@@ -38,6 +41,11 @@ var lookups = [...]struct {
 	OrderEvents: {"order_events", feedpb.Lookups_OrderEvents_FullMethodName, "GET /v1/order-events", []string{"orderId", "orderText", "instrument"}},
 	Transfers:   {"transfers", feedpb.Lookups_Transfers_FullMethodName, "GET /v1/transfers", []string{"account", "accountText"}},
 	OrderStates: {"order_states", feedpb.Lookups_OrderStates_FullMethodName, "GET /v1/order-states", []string{"account", "accountText", "orderId", "clientOrderId", "open", "instrument"}},
+
+	// These are no lists, and have requests of their own.
+	Holdings: {"holdings", feedpb.Lookups_Holdings_FullMethodName, "GET /v1/holdings", []string{"account"}},
+	Depth:    {"depth", feedpb.Lookups_Depth_FullMethodName, "GET /v1/depth", []string{"instrument", "limit"}},
+	Present:  {"present", feedpb.Lookups_Present_FullMethodName, PresentPattern, nil},
 }
 
 var listParameters = []string{"since", "until", "limit", "before", "clusters"}

@@ -41,9 +41,11 @@ func (s *Server) Register(to grpc.ServiceRegistrar) {
 
 // LookupRoutes returns the handlers of the lookups, by their patterns.
 func (s *Server) LookupRoutes() map[string]http.Handler {
-	routes := map[string]http.Handler{}
-	for l := range lookups {
-		routes[lookups[l].pattern] = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.serveLookup(w, r, Lookup(l)) })
+	routes := map[string]http.Handler{
+		lookups[Holdings].pattern: http.HandlerFunc(s.serveHoldings), lookups[Depth].pattern: http.HandlerFunc(s.serveDepth), PresentPattern: http.HandlerFunc(s.servePresent),
+	}
+	for l := range Holdings { // the lists
+		routes[lookups[l].pattern] = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.serveLookup(w, r, l) })
 	}
 	return routes
 }
@@ -221,13 +223,18 @@ func (s *Server) serveLookup(w http.ResponseWriter, r *http.Request, l Lookup) {
 		return
 	}
 	page, err := s.answer(r.Context(), q)
+	sendJSON(w, page, err, feedwire.AppendPageJSON)
+}
+
+// sendJSON sends an answer, or else its error.
+func sendJSON[M any](w http.ResponseWriter, answer M, err error, encode func([]byte, M) []byte) {
 	if err != nil {
 		httpapi.Refuse(w, err)
 		return
 	}
 	buffer := jsonBuffers.Get().(*[]byte)
 	defer jsonBuffers.Put(buffer)
-	text := append(feedwire.AppendPageJSON(*buffer, page), '\n')
+	text := append(encode(*buffer, answer), '\n')
 	*buffer = emptied(text)
 	header := w.Header()
 	header.Set("Content-Type", "application/json")

@@ -3,6 +3,7 @@ package feed
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc/codes"
@@ -26,12 +27,15 @@ type Server struct {
 	feedpb.UnimplementedFeedServer
 	read          func(context.Context, Viewer, *feedpb.FollowRequest, consumer) error
 	lookUp        func(context.Context, Viewer, *Question) (*feedpb.Page, error)
+	choose        func(context.Context, Viewer, choice) ([]asked, error)
 	viewer        func(context.Context) (Viewer, error)
 	turns         *semaphore.Weighted // of the lookups that run
 	counts        *lookupCounts
 	sharesProcess bool
 	stopping      context.Context
 	stop          context.CancelFunc
+
+	snapshots, tradersSnapshots atomic.Int32 // calls of Present under way
 
 	mu        sync.Mutex
 	consumers map[Viewer]int // guarded by mu
@@ -44,7 +48,7 @@ type Server struct {
 func NewServer(source Source, viewer func(context.Context) (Viewer, error)) *Server {
 	source.known = new(knowledge)
 	s := &Server{
-		read: source.read, lookUp: source.lookUp, viewer: viewer, turns: semaphore.NewWeighted(turnsMax), counts: new(lookupCounts),
+		read: source.read, lookUp: source.lookUp, choose: source.choose, viewer: viewer, turns: semaphore.NewWeighted(turnsMax), counts: new(lookupCounts),
 		consumers: make(map[Viewer]int), askers: make(map[Viewer]int),
 	}
 	s.stopping, s.stop = context.WithCancel(context.Background())
@@ -65,6 +69,12 @@ func NewCommonServer(common *Common, viewer func(context.Context) (Viewer, error
 			return nil, errNotForTraders
 		}
 		return common.lookUp(ctx, permit, q)
+	}
+	s.choose = func(ctx context.Context, v Viewer, c choice) ([]asked, error) {
+		if !v.All {
+			return nil, errNotForTraders
+		}
+		return common.choose(ctx, permit, c)
 	}
 	s.counts = &common.lookups
 	return s

@@ -314,7 +314,7 @@ view:
     extraArgs: []
     resources:
       requests: {cpu: 100m, memory: 128Mi}
-      limits: {memory: 1Gi}
+      limits: {memory: 2Gi}
 
 # Gateways for browsers, trading bots and FIX clients: REST, gRPC-Web, gRPC and a web page on
 # one port. The number of replicas can change at any time.
@@ -378,7 +378,7 @@ gateway:
   extraArgs: []
   resources:
     requests: {cpu: 100m, memory: 128Mi}
-    limits: {memory: 1Gi}
+    limits: {memory: 2Gi}
   podDisruptionBudget:
     # Keep drains from taking away all gateways at once. A single one is protected only with FIX:
     # its sessions are on its volume, so a drain waits until you delete the pod.

@@ -1,5 +1,5 @@
-// Command engine stands for your own matching engine: it stores made-up trades. Kill it at any time and start it again,
-// and each trade is stored once. It publishes to a running "countinghouse up".
+// Command engine stands for your own matching engine: it stores made-up orders and trades. Kill it at any time and start it again:
+// it gets its book back from one call, and each trade is stored once. It publishes to a running "countinghouse up".
 //
 // With -dir it has an outbox of its own instead, which needs Linux. A second copy with the same -shards and another -dir then waits,
 // and takes over.
@@ -35,6 +35,42 @@ func open(o ch.WriterOptions) (*ch.Writer, error) {
 	}
 }
 
+// readBook returns the ids of the resting orders, as they queue.
+func readBook(w *ch.Writer, o ch.WriterOptions) (book []string, err error) {
+	lookups, err := ch.OpenLookups(ch.LookupOptions{Servers: o.Servers, Key: o.Key, Shards: w.Shards()})
+	if err != nil {
+		return nil, err
+	}
+	defer lookups.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	present, err := lookups.Present(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	if present.Sequence != w.Sequence() {
+		return nil, errors.New("another engine is publishing")
+	}
+	for _, order := range present.Orders {
+		book = append(book, order.ID)
+	}
+	return book, nil
+}
+
+// restingMax is how many orders rest in the book. Each has a price of its own.
+const restingMax = 100
+
+// match makes transaction n: a buyer takes the oldest order of a full book, and a new one joins the queue. It returns the book after that.
+func match(n uint64, book []string) ([]ch.Entry, []string) {
+	price, quantity := ch.Decimal{Units: 10000 + int64(n%restingMax), Scale: 2}, ch.MustDecimal("0.3")
+	trade := ch.Trade{Instrument: "ABC", ID: n, Price: price, Quantity: quantity, TakerSide: ch.Buy}
+	if len(book) == restingMax {
+		trade.MakerOrderText, book = book[0], book[1:]
+	}
+	order := ch.Order{Instrument: "ABC", IDText: fmt.Sprint("order-", n), Side: ch.Sell, Price: price, Quantity: quantity}
+	return []ch.Entry{trade, order}, append(book, order.IDText)
+}
+
 func main() {
 	var o ch.WriterOptions
 	servers := flag.String("servers", "127.0.0.1:7070", "host:port of up or a sidecar, or of both sidecars of a pair with a comma between them")
@@ -55,19 +91,23 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println("continuing after", w.Sequence())
+	book, err := readBook(w, o)
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("continuing after", w.Sequence(), "with", len(book), "orders")
 	var kept []uint64 // stands for the input from which a real engine could make its transactions again
 	for n := w.Sequence() + 1; n <= last; n = w.Sequence() + 1 {
-		time.Sleep(time.Millisecond) // a real engine would match orders here
-		trade := ch.Trade{Instrument: "ABC", ID: n, Price: ch.Decimal{Units: 10000 + int64(n%100), Scale: 2}, Quantity: ch.MustDecimal("0.3"), TakerSide: ch.Buy}
-		err := w.Publish(n, trade)
+		time.Sleep(time.Millisecond) // a real engine would wait for a request here
+		entries, next := match(n, book)
+		err := w.Publish(n, entries...)
 		if errors.Is(err, ch.ErrFull) {
 			continue
 		}
 		if err != nil {
 			log.Fatal(err)
 		}
-		kept = append(kept, n)
+		book, kept = next, append(kept, n)
 		for durable := w.DurableSequence(); len(kept) > 0 && kept[0] <= durable; {
 			kept = kept[1:]
 		}

@@ -375,6 +375,121 @@ func (x *Description) GetRecords() []byte {
 	return nil
 }
 
+type PresentRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Lake  *LakeName              `protobuf:"bytes,1,opt,name=lake,proto3" json:"lake,omitempty"`
+	// If the checkpoint ends before this position, the server first folds all of the lake's later records into it.
+	AtLeast uint64 `protobuf:"varint,2,opt,name=at_least,json=atLeast,proto3" json:"at_least,omitempty"`
+	// Nothing is sent if the lake ends here; 0 for no such position.
+	Known         uint64 `protobuf:"varint,3,opt,name=known,proto3" json:"known,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PresentRequest) Reset() {
+	*x = PresentRequest{}
+	mi := &file_feed_lakepb_lake_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PresentRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PresentRequest) ProtoMessage() {}
+
+func (x *PresentRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_feed_lakepb_lake_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PresentRequest.ProtoReflect.Descriptor instead.
+func (*PresentRequest) Descriptor() ([]byte, []int) {
+	return file_feed_lakepb_lake_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *PresentRequest) GetLake() *LakeName {
+	if x != nil {
+		return x.Lake
+	}
+	return nil
+}
+
+func (x *PresentRequest) GetAtLeast() uint64 {
+	if x != nil {
+		return x.AtLeast
+	}
+	return 0
+}
+
+func (x *PresentRequest) GetKnown() uint64 {
+	if x != nil {
+		return x.Known
+	}
+	return 0
+}
+
+type PresentPart struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Content []byte                 `protobuf:"bytes,1,opt,name=content,proto3" json:"content,omitempty"`
+	// Of all parts together.
+	Bytes         uint64 `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PresentPart) Reset() {
+	*x = PresentPart{}
+	mi := &file_feed_lakepb_lake_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PresentPart) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PresentPart) ProtoMessage() {}
+
+func (x *PresentPart) ProtoReflect() protoreflect.Message {
+	mi := &file_feed_lakepb_lake_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PresentPart.ProtoReflect.Descriptor instead.
+func (*PresentPart) Descriptor() ([]byte, []int) {
+	return file_feed_lakepb_lake_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *PresentPart) GetContent() []byte {
+	if x != nil {
+		return x.Content
+	}
+	return nil
+}
+
+func (x *PresentPart) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
 var File_feed_lakepb_lake_proto protoreflect.FileDescriptor
 
 const file_feed_lakepb_lake_proto_rawDesc = "" +
@@ -400,10 +515,18 @@ const file_feed_lakepb_lake_proto_rawDesc = "" +
 	"\x05asset\x18\x04 \x01(\tH\x00R\x05assetB\t\n" +
 	"\asubject\"'\n" +
 	"\vDescription\x12\x18\n" +
-	"\arecords\x18\x01 \x01(\fR\arecords2\xaf\x01\n" +
+	"\arecords\x18\x01 \x01(\fR\arecords\"v\n" +
+	"\x0ePresentRequest\x123\n" +
+	"\x04lake\x18\x01 \x01(\v2\x1f.countinghouse.lake.v1.LakeNameR\x04lake\x12\x19\n" +
+	"\bat_least\x18\x02 \x01(\x04R\aatLeast\x12\x14\n" +
+	"\x05known\x18\x03 \x01(\x04R\x05known\"=\n" +
+	"\vPresentPart\x12\x18\n" +
+	"\acontent\x18\x01 \x01(\fR\acontent\x12\x14\n" +
+	"\x05bytes\x18\x02 \x01(\x04R\x05bytes2\x87\x02\n" +
 	"\x04Lake\x12O\n" +
 	"\x04Find\x12\".countinghouse.lake.v1.FindRequest\x1a#.countinghouse.lake.v1.FindResponse\x12V\n" +
-	"\bDescribe\x12&.countinghouse.lake.v1.DescribeRequest\x1a\".countinghouse.lake.v1.DescriptionB4Z2github.com/countinghouse/countinghouse/feed/lakepbb\x06proto3"
+	"\bDescribe\x12&.countinghouse.lake.v1.DescribeRequest\x1a\".countinghouse.lake.v1.Description\x12V\n" +
+	"\aPresent\x12%.countinghouse.lake.v1.PresentRequest\x1a\".countinghouse.lake.v1.PresentPart0\x01B4Z2github.com/countinghouse/countinghouse/feed/lakepbb\x06proto3"
 
 var (
 	file_feed_lakepb_lake_proto_rawDescOnce sync.Once
@@ -417,30 +540,35 @@ func file_feed_lakepb_lake_proto_rawDescGZIP() []byte {
 	return file_feed_lakepb_lake_proto_rawDescData
 }
 
-var file_feed_lakepb_lake_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_feed_lakepb_lake_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_feed_lakepb_lake_proto_goTypes = []any{
 	(*LakeName)(nil),            // 0: countinghouse.lake.v1.LakeName
 	(*FindRequest)(nil),         // 1: countinghouse.lake.v1.FindRequest
 	(*FindResponse)(nil),        // 2: countinghouse.lake.v1.FindResponse
 	(*DescribeRequest)(nil),     // 3: countinghouse.lake.v1.DescribeRequest
 	(*Description)(nil),         // 4: countinghouse.lake.v1.Description
-	(*storagepb.FindQuery)(nil), // 5: countinghouse.storage.v1.FindQuery
-	(*storagepb.Findings)(nil),  // 6: countinghouse.storage.v1.Findings
+	(*PresentRequest)(nil),      // 5: countinghouse.lake.v1.PresentRequest
+	(*PresentPart)(nil),         // 6: countinghouse.lake.v1.PresentPart
+	(*storagepb.FindQuery)(nil), // 7: countinghouse.storage.v1.FindQuery
+	(*storagepb.Findings)(nil),  // 8: countinghouse.storage.v1.Findings
 }
 var file_feed_lakepb_lake_proto_depIdxs = []int32{
 	0, // 0: countinghouse.lake.v1.FindRequest.lake:type_name -> countinghouse.lake.v1.LakeName
-	5, // 1: countinghouse.lake.v1.FindRequest.query:type_name -> countinghouse.storage.v1.FindQuery
-	6, // 2: countinghouse.lake.v1.FindResponse.findings:type_name -> countinghouse.storage.v1.Findings
+	7, // 1: countinghouse.lake.v1.FindRequest.query:type_name -> countinghouse.storage.v1.FindQuery
+	8, // 2: countinghouse.lake.v1.FindResponse.findings:type_name -> countinghouse.storage.v1.Findings
 	0, // 3: countinghouse.lake.v1.DescribeRequest.lake:type_name -> countinghouse.lake.v1.LakeName
-	1, // 4: countinghouse.lake.v1.Lake.Find:input_type -> countinghouse.lake.v1.FindRequest
-	3, // 5: countinghouse.lake.v1.Lake.Describe:input_type -> countinghouse.lake.v1.DescribeRequest
-	2, // 6: countinghouse.lake.v1.Lake.Find:output_type -> countinghouse.lake.v1.FindResponse
-	4, // 7: countinghouse.lake.v1.Lake.Describe:output_type -> countinghouse.lake.v1.Description
-	6, // [6:8] is the sub-list for method output_type
-	4, // [4:6] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	0, // 4: countinghouse.lake.v1.PresentRequest.lake:type_name -> countinghouse.lake.v1.LakeName
+	1, // 5: countinghouse.lake.v1.Lake.Find:input_type -> countinghouse.lake.v1.FindRequest
+	3, // 6: countinghouse.lake.v1.Lake.Describe:input_type -> countinghouse.lake.v1.DescribeRequest
+	5, // 7: countinghouse.lake.v1.Lake.Present:input_type -> countinghouse.lake.v1.PresentRequest
+	2, // 8: countinghouse.lake.v1.Lake.Find:output_type -> countinghouse.lake.v1.FindResponse
+	4, // 9: countinghouse.lake.v1.Lake.Describe:output_type -> countinghouse.lake.v1.Description
+	6, // 10: countinghouse.lake.v1.Lake.Present:output_type -> countinghouse.lake.v1.PresentPart
+	8, // [8:11] is the sub-list for method output_type
+	5, // [5:8] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_feed_lakepb_lake_proto_init() }
@@ -459,7 +587,7 @@ func file_feed_lakepb_lake_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_feed_lakepb_lake_proto_rawDesc), len(file_feed_lakepb_lake_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

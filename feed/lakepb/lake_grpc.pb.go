@@ -24,6 +24,7 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	Lake_Find_FullMethodName     = "/countinghouse.lake.v1.Lake/Find"
 	Lake_Describe_FullMethodName = "/countinghouse.lake.v1.Lake/Describe"
+	Lake_Present_FullMethodName  = "/countinghouse.lake.v1.Lake/Present"
 )
 
 // LakeClient is the client API for Lake service.
@@ -34,6 +35,8 @@ type LakeClient interface {
 	Find(ctx context.Context, in *FindRequest, opts ...grpc.CallOption) (*FindResponse, error)
 	// Describe gives what the feed reads from a live cluster's catalog. It serves clusters without shards.
 	Describe(ctx context.Context, in *DescribeRequest, opts ...grpc.CallOption) (*Description, error)
+	// Present sends the lake's newest checkpoint of the present, in parts; see package feed/present. It sends nothing if there is none.
+	Present(ctx context.Context, in *PresentRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[PresentPart], error)
 }
 
 type lakeClient struct {
@@ -64,6 +67,25 @@ func (c *lakeClient) Describe(ctx context.Context, in *DescribeRequest, opts ...
 	return out, nil
 }
 
+func (c *lakeClient) Present(ctx context.Context, in *PresentRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[PresentPart], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Lake_ServiceDesc.Streams[0], Lake_Present_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[PresentRequest, PresentPart]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Lake_PresentClient = grpc.ServerStreamingClient[PresentPart]
+
 // LakeServer is the server API for Lake service.
 // All implementations must embed UnimplementedLakeServer
 // for forward compatibility.
@@ -72,6 +94,8 @@ type LakeServer interface {
 	Find(context.Context, *FindRequest) (*FindResponse, error)
 	// Describe gives what the feed reads from a live cluster's catalog. It serves clusters without shards.
 	Describe(context.Context, *DescribeRequest) (*Description, error)
+	// Present sends the lake's newest checkpoint of the present, in parts; see package feed/present. It sends nothing if there is none.
+	Present(*PresentRequest, grpc.ServerStreamingServer[PresentPart]) error
 	mustEmbedUnimplementedLakeServer()
 }
 
@@ -87,6 +111,9 @@ func (UnimplementedLakeServer) Find(context.Context, *FindRequest) (*FindRespons
 }
 func (UnimplementedLakeServer) Describe(context.Context, *DescribeRequest) (*Description, error) {
 	return nil, status.Error(codes.Unimplemented, "method Describe not implemented")
+}
+func (UnimplementedLakeServer) Present(*PresentRequest, grpc.ServerStreamingServer[PresentPart]) error {
+	return status.Error(codes.Unimplemented, "method Present not implemented")
 }
 func (UnimplementedLakeServer) mustEmbedUnimplementedLakeServer() {}
 func (UnimplementedLakeServer) testEmbeddedByValue()              {}
@@ -145,6 +172,17 @@ func _Lake_Describe_Handler(srv interface{}, ctx context.Context, dec func(inter
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Lake_Present_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(PresentRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(LakeServer).Present(m, &grpc.GenericServerStream[PresentRequest, PresentPart]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Lake_PresentServer = grpc.ServerStreamingServer[PresentPart]
+
 // Lake_ServiceDesc is the grpc.ServiceDesc for Lake service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -161,6 +199,12 @@ var Lake_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _Lake_Describe_Handler,
 		},
 	},
-	Streams:  []grpc.StreamDesc{},
+	Streams: []grpc.StreamDesc{
+		{
+			StreamName:    "Present",
+			Handler:       _Lake_Present_Handler,
+			ServerStreams: true,
+		},
+	},
 	Metadata: "feed/lakepb/lake.proto",
 }

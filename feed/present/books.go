@@ -32,6 +32,7 @@ type book struct {
 	unitThrough uint64
 
 	orders  map[uint64]*Order // the open and the dormant ones
+	aliases map[uint64]uint64 // the numbers of the orders that have a text too, by record.TextID of that
 	holders map[uint64]bool   // the accounts that have a Position
 	sides   [2]side           // bids and asks; empty unless the state has an index
 }
@@ -73,9 +74,32 @@ func (o *Order) bytes() int {
 	return orderBytes + len(o.ID.Text) + len(o.Account.Text) + len(o.Client.Text) + len(o.Fields) + len(o.data)
 }
 
+// alias returns the number under which events have the order's text alone, or 0 if that is the order's own.
+func (o *Order) alias() uint64 {
+	if o.ID.Text == "" {
+		return 0
+	}
+	if ofText := record.TextID(o.ID.Text); ofText != o.ID.Number {
+		return ofText
+	}
+	return 0
+}
+
+// find also takes the number of a text alone for an order that was given a number beside it, as writers of v0.8 did.
+func (b *book) find(id uint64) *Order {
+	o := b.orders[id]
+	if number, isAlias := b.aliases[id]; o == nil && isAlias {
+		return b.orders[number]
+	}
+	return o
+}
+
 // apply reports whether the change concerns an order that is kept.
 func (all *orders) apply(c *change) bool {
-	old := c.entry.book.orders[c.entry.ID.Number]
+	old := c.entry.book.find(c.entry.ID.Number)
+	if old != nil {
+		c.entry.ID.Number = old.ID.Number
+	}
 	next := old.after(c)
 	if next == nil {
 		return false
@@ -101,6 +125,24 @@ func (all *orders) forget(o *Order) {
 	all.uncount(o)
 	all.unindex(o, false)
 	delete(o.book.orders, o.ID.Number)
+	o.book.dropAlias(o)
+}
+
+func (b *book) dropAlias(o *Order) {
+	if len(b.aliases) > 0 && b.aliases[o.alias()] == o.ID.Number {
+		delete(b.aliases, o.alias())
+	}
+}
+
+func (b *book) addAlias(o *Order) {
+	alias := o.alias()
+	if alias == 0 {
+		return
+	}
+	if b.aliases == nil {
+		b.aliases = make(map[uint64]uint64)
+	}
+	b.aliases[alias] = o.ID.Number
 }
 
 // put replaces an order, which may be nil.
@@ -124,6 +166,12 @@ func (all *orders) put(old, next *Order) {
 		b.orders = make(map[uint64]*Order)
 	}
 	b.orders[next.ID.Number] = next
+	if old != nil && old.ID != next.ID {
+		b.dropAlias(old)
+	}
+	if old == nil || old.ID != next.ID {
+		b.addAlias(next)
+	}
 	all.count++
 	all.bytes += next.bytes()
 	all.reindex(old, next)
@@ -157,5 +205,5 @@ func (all *orders) empty(b *book) {
 			all.unlist(o)
 		}
 	}
-	b.orders, b.sides = nil, [2]side{}
+	b.orders, b.aliases, b.sides = nil, nil, [2]side{}
 }

@@ -87,7 +87,7 @@ func (s *State) keepBounds() {
 	if !s.orders.isDropped && s.orders.bytes+shared > s.orders.bytesMax {
 		s.orders = orders{budget: budget{bytesMax: s.orders.bytesMax, isDropped: true}}
 		for _, b := range s.books {
-			b.orders, b.sides = nil, [2]side{}
+			b.orders, b.aliases, b.sides = nil, nil, [2]side{}
 		}
 	}
 	if !s.holdings.isDropped && s.holdings.bytes+shared > s.holdings.bytesMax {

@@ -35,7 +35,7 @@ func (s *Server) viewer(ctx context.Context) (feed.Viewer, error) {
 
 // gate checks the gRPC calls that go on to the exchange. The feed asks viewer instead.
 func (s *Server) gate(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
-	if info.FullMethod == feedpb.Feed_Follow_FullMethodName {
+	if info.FullMethod == feedpb.Feed_Follow_FullMethodName || info.FullMethod == feedpb.Lookups_Present_FullMethodName {
 		return next(srv, stream)
 	}
 	return s.options.Access.gate(srv, stream, info, next)

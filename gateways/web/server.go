@@ -180,6 +180,8 @@ func (s *Server) paths() (*http.ServeMux, error) {
 	for pattern, lookup := range s.feed.LookupRoutes() {
 		mux.Handle(pattern, lookup)
 	}
+	s.lasting[feed.PresentPattern] = true
+	s.lasts(mux, feedpb.Lookups_Present_FullMethodName, api)
 	mux.Handle("/"+feedpb.Lookups_ServiceDesc.ServiceName+"/", named(api))
 	for _, service := range standard {
 		path := "/" + service.ServiceName + "/"

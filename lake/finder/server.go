@@ -44,6 +44,7 @@ type Server struct {
 	lakes     Lakes
 	files     *openFiles
 	searching chan struct{} // one element for each search that runs; the others wait
+	folding   chan struct{} // likewise for Present
 
 	mu      sync.Mutex
 	listers map[*warehouse.Lake]*lister
@@ -51,7 +52,7 @@ type Server struct {
 
 // New returns a server. Close it after its last call has ended.
 func New(lakes Lakes) *Server {
-	return &Server{lakes: lakes, files: newOpenFiles(), searching: make(chan struct{}, max(2, runtime.GOMAXPROCS(0))), listers: map[*warehouse.Lake]*lister{}}
+	return &Server{lakes: lakes, files: newOpenFiles(), folding: make(chan struct{}, 1), searching: make(chan struct{}, max(2, runtime.GOMAXPROCS(0))), listers: map[*warehouse.Lake]*lister{}}
 }
 
 // Close closes the files that the server has kept open.

@@ -78,6 +78,15 @@ paths:
         instrument: {description: Leave it out for all instruments., schema: {minLength: 1}}
         limit: {description: 0 or none for 50., schema: {minimum: 0, maximum: 1000}}
         before: {description: The next of the previous page.}
+  /v1/holdings:
+    get:
+      parameters:
+        account: {required: true, schema: {minLength: 1}}
+  /v1/depth:
+    get:
+      parameters:
+        instrument: {required: true, schema: {minLength: 1}}
+        limit: {schema: {minimum: 0, maximum: 5000}}
   /v1/sql:
     post:
       tags: [Sql]

@@ -53,6 +53,9 @@ var access = identity.Access{
 	feedpb.Lookups_OrderEvents_FullMethodName: everybody,
 	feedpb.Lookups_Transfers_FullMethodName:   everybody,
 	feedpb.Lookups_OrderStates_FullMethodName: everybody,
+	feedpb.Lookups_Holdings_FullMethodName:    everybody,
+	feedpb.Lookups_Depth_FullMethodName:       everybody,
+	feedpb.Lookups_Present_FullMethodName:     everybody,
 	feedpb.Lookups_Ask_FullMethodName:         everybody,
 
 	recorderpb.Sites_Status_FullMethodName:  {identity.Exchange, identity.Operator, identity.Reader},

@@ -46,15 +46,17 @@ from ._events import (
 )
 from ._feed import Feed, Transaction, follow
 from ._lookups import Found, Horizon, Lookups, Page
+from ._present import Depth, DepthLevel, HeldBalance, HeldPosition, Holdings, OrderState, OrderStatus, Present
 from ._sidecar import Backup, Status
 from ._values import AssetBalance, CancelReason, Id, Kind, Offset, Phase, Role, Side, TimeInForce, Trading, Trigger, text_id
 from ._writer import Writer
 
 __all__ = [
     "AccountOpened", "AccountUpdate", "Act", "Adjustment", "Amend", "AssetBalance", "Backup", "Balance", "BufferFull", "Bust",
-    "Cancel", "CancelReason", "Conflict", "Countdown", "Delisting", "Denied", "Deposit", "Error", "Event", "Feed", "Fenced",
-    "Found", "Hole", "Horizon", "Id", "InDoubt", "Kind", "Listing", "Lookups", "NotCompared", "Offset", "Order", "Other",
-    "Page", "Phase", "PositionError", "Refused", "Rejection", "Restriction", "Rewritten", "Role", "Settlement", "Side",
-    "Status", "TimeInForce", "Trade", "Trading", "TradingState", "Transaction", "Trigger", "Triggered", "Trimmed",
-    "Unavailable", "Unsupported", "WentBack", "Withdrawal", "Writer", "follow", "text_id",
+    "Cancel", "CancelReason", "Conflict", "Countdown", "Delisting", "Denied", "Deposit", "Depth", "DepthLevel", "Error",
+    "Event", "Feed", "Fenced", "Found", "HeldBalance", "HeldPosition", "Holdings", "Hole", "Horizon", "Id", "InDoubt", "Kind",
+    "Listing", "Lookups", "NotCompared", "Offset", "Order", "OrderState", "OrderStatus", "Other", "Page", "Phase",
+    "PositionError", "Present", "Refused", "Rejection", "Restriction", "Rewritten", "Role", "Settlement", "Side", "Status",
+    "TimeInForce", "Trade", "Trading", "TradingState", "Transaction", "Trigger", "Triggered", "Trimmed", "Unavailable",
+    "Unsupported", "WentBack", "Withdrawal", "Writer", "follow", "text_id",
 ]  # fmt: skip

@@ -8,6 +8,7 @@ from ._errors import Unavailable
 from ._event import Event, read_event
 from ._feed import joined
 from ._http import Addresses, Directory, Servers
+from ._present import Depth, Holdings, Present, read_depth, read_holdings, read_present
 from ._values import READERS, Id, Role, Side, to_integer
 
 ANSWER_SECONDS = 20  # a live server gives up before that
@@ -72,6 +73,22 @@ class Lookups:
         """Finds all events that name an order, including its trades and rejections."""
         return self._find("/v1/order-events", keyed(id, "orderId", "orderText"), instrument, limit, before, clusters)
 
+    def holdings(self, account: Id, *, clusters: Iterable[str] = ()) -> Holdings:
+        """Returns the balances and positions that were last stated for an account."""
+        query = {"account": account if isinstance(account, str) else to_integer(account)}
+        return read_holdings(self._ask("/v1/holdings", query | selecting(clusters)))
+
+    def depth(self, instrument: str, *, limit: int = 50, clusters: Iterable[str] = ()) -> Depth:
+        """Returns up to 5,000 levels of each side of a book. It is not for traders."""
+        return read_depth(self._ask("/v1/depth", {"instrument": instrument, "limit": limit} | selecting(clusters)))
+
+    def present(self, cluster: str = "") -> Present:
+        """Returns all open orders, balances and positions. Name the cluster if the common feed has several.
+
+        It has only durable transactions. So an engine that restarts calls Writer.flush first.
+        """
+        return read_present(self._ask("/v1/present", selecting([cluster] if cluster else [])))
+
     def close(self) -> None:
         self._servers.close()
 
@@ -100,6 +117,11 @@ class Lookups:
             except Unavailable as failure:
                 failures.append(str(failure))
         raise Unavailable("; ".join(failures))
+
+
+def selecting(clusters: Iterable[str]) -> dict[str, object]:
+    names = joined("clusters", clusters)
+    return {"clusters": names} if names else {}
 
 
 def keyed(id: Id, number_name: str, text_name: str) -> dict[str, object]:
