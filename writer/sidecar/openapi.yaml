@@ -8,6 +8,47 @@ info:
     description: >-
         Publish an engine's transactions, and read them back. In answers, amounts and 64-bit integers are strings. In requests they may be numbers too, which are read digit for digit. A request may also name its fields as sidecar.proto does, give null for a field that it leaves out, and have the Content-Encoding gzip. An unknown field or parameter is refused. Expect new fields and values in answers. A server leaves out the routes that it lacks: only countinghouse up has SQL and the overview.
 paths:
+    /v1/depth:
+        get:
+            tags:
+                - Lookups
+            description: Depth gives the best price levels of an instrument's book. It is not for traders.
+            operationId: Lookups_Depth
+            parameters:
+                - name: instrument
+                  in: query
+                  schema:
+                    type: string
+                    minLength: 1
+                  required: true
+                - name: limit
+                  in: query
+                  description: 'Levels of each side: at most 5,000; 0 for 50.'
+                  schema:
+                    type: integer
+                    format: uint32
+                    minimum: 0
+                    maximum: 5000
+                - name: clusters
+                  in: query
+                  description: 'Only for the common feed: the clusters to ask, of which exactly one must have the instrument. Empty for all.'
+                  schema:
+                    type: array
+                    items:
+                        type: string
+            responses:
+                "200":
+                    description: OK
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/FeedDepthResponse'
+                default:
+                    description: Default error response
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/Status'
     /v1/feed:
         get:
             tags:
@@ -171,6 +212,40 @@ paths:
                         application/json:
                             schema:
                                 $ref: '#/components/schemas/Status'
+    /v1/holdings:
+        get:
+            tags:
+                - Lookups
+            description: Holdings gives the balances and positions that were last stated for an account.
+            operationId: Lookups_Holdings
+            parameters:
+                - name: account
+                  in: query
+                  description: A number or a text.
+                  schema:
+                    type: string
+                    minLength: 1
+                  required: true
+                - name: clusters
+                  in: query
+                  description: 'Only for the common feed: the clusters to ask. Empty for all.'
+                  schema:
+                    type: array
+                    items:
+                        type: string
+            responses:
+                "200":
+                    description: OK
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/FeedHoldingsResponse'
+                default:
+                    description: Default error response
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/Status'
     /v1/list:
         post:
             tags:
@@ -320,6 +395,35 @@ paths:
                         application/json:
                             schema:
                                 $ref: '#/components/schemas/FeedPage'
+                default:
+                    description: Default error response
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/Status'
+    /v1/present:
+        get:
+            tags:
+                - Lookups
+            description: |-
+                Present sends all open orders, balances and positions of one cluster, as they were after one transaction. An engine restarts from
+                 it. The answer is whole only if the stream ends without an error. Over HTTP it is one JSON object.
+            operationId: Lookups_Present
+            parameters:
+                - name: clusters
+                  in: query
+                  description: Only for the common feed, which needs exactly one if it has several.
+                  schema:
+                    type: array
+                    items:
+                        type: string
+            responses:
+                "200":
+                    description: OK
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/FeedPresentPart'
                 default:
                     description: Default error response
                     content:
@@ -883,6 +987,36 @@ components:
                     format: uint32
             description: Countdown means that a dead man's switch of an account has started, changed or ended. Renewals are no events.
             required: [account, scope, key, timeoutMillis]
+        FeedDepthLevel:
+            type: object
+            properties:
+                price:
+                    type: string
+                quantity:
+                    type: string
+                    description: What the orders show. Icebergs have hidden_quantity more, which is empty without them.
+                hiddenQuantity:
+                    type: string
+                orders:
+                    type: integer
+                    format: uint32
+            required: [price, quantity, hiddenQuantity, orders]
+        FeedDepthResponse:
+            type: object
+            properties:
+                bids:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/FeedDepthLevel'
+                    description: The best first.
+                asks:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/FeedDepthLevel'
+                cluster:
+                    type: string
+                    description: Only in the common feed.
+            required: [bids, asks, cluster]
         FeedEvent:
             type: object
             properties:
@@ -1006,6 +1140,64 @@ components:
                     type: string
                     description: Only in the common feed.
             required: [role, side, bustIsDoubtful, cluster]
+        FeedHeldBalance:
+            type: object
+            properties:
+                account:
+                    type: string
+                asset:
+                    type: string
+                    description: Empty for the currency of a cluster that has named none.
+                total:
+                    type: string
+                locked:
+                    type: string
+                    description: The part of total that is held for orders, if your own engine has stated it with the last total. The exchange's Account has its own.
+                accountText:
+                    type: string
+                cluster:
+                    type: string
+                    description: Only in the common feed.
+            description: HeldBalance is what an account was last stated to have of an asset, or of the currency.
+            required: [account, asset, total, locked, accountText, cluster]
+        FeedHeldPosition:
+            type: object
+            properties:
+                account:
+                    type: string
+                instrument:
+                    type: string
+                long:
+                    type: string
+                    description: Lots.
+                short:
+                    type: string
+                realised:
+                    type: string
+                    description: These keep their last stated values.
+                fees:
+                    type: string
+                accountText:
+                    type: string
+                cluster:
+                    type: string
+                    description: Only in the common feed.
+            description: HeldPosition is what an account's last update has stated for an instrument. What it has left out is empty.
+            required: [account, instrument, long, short, realised, fees, accountText, cluster]
+        FeedHoldingsResponse:
+            type: object
+            properties:
+                balances:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/FeedHeldBalance'
+                    description: By asset.
+                positions:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/FeedHeldPosition'
+                    description: By instrument, without those that are closed.
+            required: [balances, positions]
         FeedListing:
             type: object
             properties:
@@ -1281,6 +1473,34 @@ components:
                     description: OrderStates gives these in place of found, the newest entry first.
             description: Page is a part of a lookup's answer. Nothing was found only if all its fields are empty.
             required: [found, next, trimmed, omission, orders]
+        FeedPresentPart:
+            type: object
+            properties:
+                sequence:
+                    type: string
+                    pattern: '^[0-9]+$'
+                    description: Your own engine's number of the last transaction; 0 for the exchange.
+                after:
+                    type: string
+                    description: The feed's position after that transaction.
+                cluster:
+                    type: string
+                    description: Only in the common feed.
+                orders:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/FeedOrderState'
+                    description: The open and the waiting orders, as they queue. Put each at the back of its price level.
+                balances:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/FeedHeldBalance'
+                positions:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/FeedHeldPosition'
+            description: PresentPart is a part of the present. The lists of all parts belong together, and only the first part has the other fields.
+            required: [sequence, after, cluster, orders, balances, positions]
         FeedRejection:
             type: object
             properties:
