@@ -3,10 +3,14 @@ package storagenode
 import (
 	"context"
 	"runtime"
+	"sync/atomic"
+	"weak"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/frame"
 	"github.com/countinghouse/countinghouse/storagenode/finding"
 	"github.com/countinghouse/countinghouse/storagenode/internal/nearby"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -20,6 +24,7 @@ type finder struct {
 	server    *Server
 	searching chan struct{} // one element for each search that runs; the others wait, and leave processors to the writer
 	recent    recentRecords
+	journal   atomic.Pointer[knownJournal]
 }
 
 func newFinder(s *Server) *finder {
@@ -75,12 +80,12 @@ func (f *finder) answer(ctx context.Context, shard *store.Shard, moves *storagep
 	if shard.Knows(restoreStream) {
 		return nil, rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "the shard is being restored, and lacks records until that has ended")
 	}
-	out = &storagepb.FindResponse{CompleteThrough: f.server.completeThrough(shard), MovesIndex: moves.GetIndex(), HasInstrument: shard.Serves(q.Instrument)}
+	out = &storagepb.FindResponse{CompleteThrough: f.server.completeThrough(shard), MovesIndex: moves.GetIndex(), HasInstrument: shard.Serves(q.Instrument), KnowsRanges: true}
 	if leaving := moves.GetLeaving(); leaving.Switched() { // the frozen streams end there
 		out.CompleteThrough = min(out.CompleteThrough, leaving.Through)
 	}
 	if req.Streams {
-		if out.Streams, err = shard.Find(ctx, req.Query); err != nil {
+		if out.Streams, err = shard.Find(ctx, q); err != nil {
 			return nil, err
 		}
 	}
@@ -92,7 +97,7 @@ func (f *finder) answer(ctx context.Context, shard *store.Shard, moves *storagep
 
 // addJournal adds what the shards may still lack.
 func (f *finder) addJournal(out *storagepb.FindResponse, shard *store.Shard, req *storagepb.FindRequest, q *finding.Query) error {
-	state, carriers, err := f.server.journalOf(shard)
+	state, carriers, err := f.journalOf(shard)
 	if err != nil {
 		return err
 	}
@@ -116,4 +121,27 @@ func (f *finder) addJournal(out *storagepb.FindResponse, shard *store.Shard, req
 	found, marks := finding.InJournal(q, transactions, trades)
 	out.Journal, out.TermsThrough, out.OpeningsThrough = found, max(terms, marks.Terms), max(openings, marks.Opening)
 	return nil
+}
+
+// knownJournal is the journal's state after a log entry.
+type knownJournal struct {
+	shard       weak.Pointer[store.Shard] // a snapshot replaces it, and then its memtables must be freed
+	applied     uint64
+	state       *storagepb.JournalState
+	first, last uint64 // see frame.Carriers
+}
+
+// journalOf is that of the server, but reads the journal only once for each applied entry.
+func (f *finder) journalOf(shard *store.Shard) (*storagepb.JournalState, frame.Carriers, error) {
+	applied, known := shard.AppliedIndex(), f.journal.Load()
+	isCurrent := known != nil && known.applied == applied && known.shard.Value() == shard && known.state.Timeline == f.server.replica.Timeline()
+	if isCurrent {
+		at := func(seq uint64) (record.Record, error) { return carrierAt(shard, seq) }
+		return known.state, frame.Carriers{First: known.first, Last: known.last, At: at}, shard.CheckJournalHere()
+	}
+	state, carriers, err := f.server.journalOf(shard)
+	if err == nil {
+		f.journal.Store(&knownJournal{weak.Make(shard), applied, state, carriers.First, carriers.Last})
+	}
+	return state, carriers, err
 }

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
+	"github.com/countinghouse/countinghouse/storagenode/finding"
 	"github.com/countinghouse/countinghouse/storagenode/internal/nearby"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -51,9 +52,12 @@ type followers struct {
 //
 // It waits out elections, moves and shards that are behind, until ctx is done.
 func (c *Client) Find(ctx context.Context, q *storagepb.FindQuery) (*Found, error) {
+	if _, err := finding.QueryOf(q); err != nil {
+		return nil, err
+	}
 	c.seekHistory(ctx)
 	rest := c.followers.restUntil.Load()
-	f := &finding{Client: c, query: q, asksOwner: q.Instrument != "", asksFollowers: rest == nil || time.Now().After(*rest)}
+	f := &lookup{Client: c, query: q, asksOwner: q.Instrument != "", asksFollowers: rest == nil || time.Now().After(*rest)}
 	pauses := pauser{min: c.o.RetryPauseMin, max: c.o.RetryPauseMax}
 	for {
 		f.routes, f.usedFollower = c.Map(), false
@@ -75,10 +79,24 @@ func (c *Client) Find(ctx context.Context, q *storagepb.FindQuery) (*Found, erro
 	}
 }
 
+// JournalEnd returns the End and Origin that Find would, without a search. End is 0 unless the journal is open.
+func (c *Client) JournalEnd(ctx context.Context) (*Found, error) {
+	c.seekHistory(ctx)
+	f := &lookup{Client: c, query: &storagepb.FindQuery{Sought: finding.Trades, Id: 1, Before: 1, Limit: 1}} // which wants nothing
+	last, err := f.askJournal(ctx, &storagepb.FindRequest{Query: f.query, Journal: true, JournalAfter: math.MaxUint64})
+	if err != nil {
+		return nil, err
+	}
+	if !last.IsOpen {
+		return &Found{Origin: last.Origin}, nil
+	}
+	return &Found{End: last.End, Origin: last.Origin}, nil
+}
+
 func (f *followers) rest() { f.restUntil.Store(new(time.Now().Add(followersRest))) }
 
-// finding is one call of Find.
-type finding struct {
+// lookup is one call of Find.
+type lookup struct {
 	*Client
 	query         *storagepb.FindQuery
 	asksOwner     bool // only the shard of the query's instrument is searched
@@ -97,7 +115,7 @@ type errand struct {
 }
 
 // plan returns the shards to ask first, and whether the journal's leader searches its streams too.
-func (f *finding) plan() (errands []errand, leaderSearches bool, err error) {
+func (f *lookup) plan() (errands []errand, leaderSearches bool, err error) {
 	journal, owner := f.JournalShard(), f.ShardOf(f.query.Instrument)
 	if f.asksOwner && owner == nil {
 		f.asksOwner = false
@@ -129,7 +147,7 @@ func (f *finding) plan() (errands []errand, leaderSearches bool, err error) {
 	return errands, leaderSearches, nil
 }
 
-func (f *finding) attempt(ctx context.Context) (*Found, error) {
+func (f *lookup) attempt(ctx context.Context) (*Found, error) {
 	errands, leaderSearches, err := f.plan()
 	if err == nil {
 		err = f.runAll(ctx, errands)
@@ -177,7 +195,7 @@ func (f *finding) attempt(ctx context.Context) (*Found, error) {
 }
 
 // checkWhole fails unless the answers cover all durable records. The first is that of the journal's leader.
-func (f *finding) checkWhole(answers []*storagepb.FindResponse) error {
+func (f *lookup) checkWhole(answers []*storagepb.FindResponse) error {
 	journal := answers[0]
 	hadJournal := slices.ContainsFunc(answers, func(a *storagepb.FindResponse) bool { return a.CompleteThrough > 0 })
 	switch {
@@ -189,7 +207,7 @@ func (f *finding) checkWhole(answers []*storagepb.FindResponse) error {
 	return nil
 }
 
-func (f *finding) runAll(ctx context.Context, errands []errand) error {
+func (f *lookup) runAll(ctx context.Context, errands []errand) error {
 	switch len(errands) {
 	case 0:
 		return nil
@@ -203,7 +221,7 @@ func (f *finding) runAll(ctx context.Context, errands []errand) error {
 	return all.Wait()
 }
 
-func (f *finding) run(ctx context.Context, e *errand) error {
+func (f *lookup) run(ctx context.Context, e *errand) error {
 	req := &storagepb.FindRequest{Query: f.query, Streams: true, Stale: e.follower != ""}
 	call := func(ctx context.Context, conn *grpc.ClientConn) (err error) {
 		e.answer, err = f.call(ctx, conn, req)
@@ -228,7 +246,7 @@ func (f *finding) run(ctx context.Context, e *errand) error {
 	return nil
 }
 
-func (f *finding) askJournal(ctx context.Context, req *storagepb.FindRequest) (answer *storagepb.FindResponse, err error) {
+func (f *lookup) askJournal(ctx context.Context, req *storagepb.FindRequest) (answer *storagepb.FindResponse, err error) {
 	if f.JournalShard() == nil {
 		return new(storagepb.FindResponse), nil
 	}
@@ -245,13 +263,14 @@ func (f *finding) askJournal(ctx context.Context, req *storagepb.FindRequest) (a
 	return answer, f.noteMoves(ctx, asked.def.Name, answer.MovesIndex)
 }
 
-func (f *finding) call(ctx context.Context, conn *grpc.ClientConn, req *storagepb.FindRequest) (*storagepb.FindResponse, error) {
+func (f *lookup) call(ctx context.Context, conn *grpc.ClientConn, req *storagepb.FindRequest) (*storagepb.FindResponse, error) {
+	if find := nearby.At(addressOf(conn)); find != nil { // no network can lose the call, so it needs no time-out of its own
+		return find(ctx, req)
+	}
 	asking, cancel := f.Client.attempt(ctx)
 	defer cancel()
-	if find := nearby.At(addressOf(conn)); find != nil {
-		return find(asking, req)
-	}
-	return storagepb.NewFinderClient(conn).Find(asking, req)
+	answer, err := storagepb.NewFinderClient(conn).Find(asking, req)
+	return fromAnyRelease(f.query, answer, err)
 }
 
 // follower returns the address of a member other than the leader, or "" if there is none or no leader is known.

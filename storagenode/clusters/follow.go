@@ -71,6 +71,7 @@ type Follower[T any] struct {
 	members Members[T]
 	log     *slog.Logger
 	listed  atomic.Pointer[[]Listed[T]]
+	looks   atomic.Uint64 // at the file, counted as they begin
 	stop    context.CancelFunc
 	polling sync.WaitGroup
 
@@ -126,11 +127,14 @@ func (f *Follower[T]) Now() []Listed[T] {
 
 // read with always reads even a file that looks unchanged, because the times of files are coarse.
 func (f *Follower[T]) read(always bool) {
+	looks := f.looks.Load()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.isClosed {
+	isShared := !always && f.looks.Load() != looks // another look has begun since this call
+	if f.isClosed || isShared {
 		return
 	}
+	f.looks.Add(1)
 	wasWritten := f.noteFile()
 	if !wasWritten && !always {
 		return

@@ -48,16 +48,21 @@ func (e *Events) Len() int { return len(e.spans) }
 // GlobalSeq returns that of the i-th newest event.
 func (e *Events) GlobalSeq(i int) uint64 { return e.spans[i].globalSeq }
 
-// Keep drops the events up to a global sequence number.
-func (e *Events) Keep(after uint64) {
-	for len(e.spans) > 0 && e.spans[len(e.spans)-1].globalSeq <= after {
-		e.spans = e.spans[:len(e.spans)-1]
-	}
+// DropFrom drops the event with a global sequence number, and those that a search reaches after it.
+func (e *Events) DropFrom(q *Query, globalSeq uint64) {
+	e.spans = slices.DeleteFunc(e.spans, func(s span) bool { return s.globalSeq == globalSeq || (s.globalSeq > globalSeq) == q.OldestFirst })
 }
 
-// KeepBefore drops the events from a global sequence number on.
-func (e *Events) KeepBefore(globalSeq uint64) {
-	e.spans = slices.DeleteFunc(e.spans, func(s span) bool { return s.globalSeq >= globalSeq })
+// EndEarly notes in out that the search has stopped before the record with a global sequence number.
+func (e *Events) EndEarly(q *Query, out *storagepb.Findings, next uint64) {
+	switch {
+	case q.OldestFirst:
+		out.Ceiling = next
+	case e.Len() > 0: // a rejection begins before the note that has led to it
+		out.Floor = min(next, e.GlobalSeq(e.Len()-1)-1)
+	default:
+		out.Floor = next
+	}
 }
 
 // EndPage notes in out that the search has stopped after these events. There must be one.
@@ -69,11 +74,14 @@ func (e *Events) EndPage(q *Query, out *storagepb.Findings) {
 	}
 }
 
-// All yields each event's own record.
-func (e *Events) All() iter.Seq[*record.Record] {
+// InOrderOf yields each event's own record, in the order of a query's search.
+func (e *Events) InOrderOf(q *Query) iter.Seq[*record.Record] {
 	return func(yield func(*record.Record) bool) {
-		for _, s := range e.spans {
-			if !yield(&e.records[s.from]) {
+		for i := range e.spans {
+			if q.OldestFirst {
+				i = len(e.spans) - 1 - i
+			}
+			if !yield(&e.records[e.spans[i].from]) {
 				return
 			}
 		}

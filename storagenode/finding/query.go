@@ -27,12 +27,13 @@ const (
 	MarketTrades = storagepb.Sought_SOUGHT_MARKET
 	Stops        = storagepb.Sought_SOUGHT_STOPS
 	Money        = storagepb.Sought_SOUGHT_MONEY
+	Busts        = storagepb.Sought_SOUGHT_BUSTS
 )
 
 // soughts describes each Sought.
 var soughts = [...]struct {
 	kinds      []Kind
-	id         record.IDKind // of the query's id; 0 if it has none
+	id         record.IDKind // of the query's id; 0 if that is no record.ID
 	inAccounts bool          // the accounts' stream may have such events
 }{
 	Fills:        {[]Kind{AccountFills}, record.AccountID, false},
@@ -45,6 +46,7 @@ var soughts = [...]struct {
 	MarketTrades: {[]Kind{Market}, 0, false},
 	Stops:        {[]Kind{AccountStops}, record.AccountID, false},
 	Money:        {[]Kind{AccountFills, AccountTotals, AccountTransfers}, record.AccountID, true},
+	Busts:        {[]Kind{Bust}, 0, false},
 }
 
 // LimitMax keeps an answer below 32 MiB, even if each event and its bust have all the fields that they may.
@@ -200,15 +202,12 @@ func BustKey(bust *record.Record) uint64 {
 }
 
 // Landmarks has the global sequence number of the last record of some rare kinds; 0 for none.
-type Landmarks struct{ Bust, Cut, Terms, Opening uint64 }
+type Landmarks struct{ Bust, Terms, Opening uint64 }
 
 // Note takes a record, in any order.
 func (l *Landmarks) Note(r *record.Record) {
 	if IsBust(r) {
 		l.Bust = max(l.Bust, r.GlobalSeq)
-	}
-	if r.Type == record.TypeHistoryCut {
-		l.Cut = max(l.Cut, r.GlobalSeq)
 	}
 	if r.Type != record.TypeOrderNamed && r.Type != record.TypeAccountOpened {
 		return

@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -28,7 +29,7 @@ func (r *Replica) ReadSince(ctx context.Context, stale bool, since time.Time) (*
 	if err := r.checkServes(); err != nil {
 		return nil, err
 	}
-	if !stale {
+	if !stale && !r.leadsAlone(ctx) {
 		if err := r.awaitLinearizable(ctx, since); err != nil {
 			return nil, err
 		}
@@ -37,6 +38,24 @@ func (r *Replica) ReadSince(ctx context.Context, stale bool, since time.Time) (*
 		return v, nil
 	}
 	return nil, unavailable("the node is stopping")
+}
+
+// leadsAlone reports whether this node leads as the only voter, and has applied all that is committed. Nobody else can be elected,
+// so a read needs no round of Raft.
+func (r *Replica) leadsAlone(ctx context.Context) bool {
+	hasBarrier := r.check.term.Load() == r.raft().CurrentTerm() // see verifyLead
+	if !hasBarrier || !r.IsLeader() || onlyFollows(ctx) || !r.isOnlyVoter() {
+		return false
+	}
+	committed := r.raft().CommitIndex()
+	applied, _ := r.machine.Applied()
+	return applied >= committed
+}
+
+func (r *Replica) isOnlyVoter() bool {
+	f := r.raft().GetConfiguration()
+	isOtherVoter := func(s raft.Server) bool { return s.Suffrage == raft.Voter && string(s.ID) != r.cfg.ID }
+	return f.Error() == nil && !slices.ContainsFunc(f.Configuration().Servers, isOtherVoter)
 }
 
 // awaitLinearizable confirms that this node was the leader at some instant after since (after the call, if since is

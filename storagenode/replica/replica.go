@@ -325,6 +325,7 @@ func (r *Replica) storeOptions() store.Options {
 	o := r.cfg.Store
 	o.Disk, o.OnFatal = r.disk, r.fatal
 	o.Peers, o.OnRepaired = r.storePeers, r.fileRepaired
+	o.OnIndexDiscarded = func(damage error) { r.cfg.Logger.Warn("the index is built again from the records", "cause", damage) }
 	return o
 }
 

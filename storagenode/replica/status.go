@@ -193,12 +193,15 @@ func (c *Config) canSpare(member string, leader *storagepb.StatusResponse, own m
 }
 
 // Ready reports whether the member knows a leader, has applied nearly everything that it
-// knows to be committed, does not abstain from elections, and has found no damage in its data.
+// knows to be committed, does not abstain from elections, has built its index, and has found no damage in its data.
 func (r *Replica) Ready() bool {
 	if r.broken.Load() || r.closed.Load() || r.abstention.doubt.Load() != nil || r.damage() != nil {
 		return false
 	}
 	if id, _ := r.Leader(); id == "" {
+		return false
+	}
+	if r.machine.Shard().BuildsIndex() && !r.isOnlyVoter() { // a rolling restart must leave a member that answers lookups
 		return false
 	}
 	commit := r.raft().CommitIndex()

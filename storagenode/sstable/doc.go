@@ -1,6 +1,6 @@
 // Package sstable implements the sorted table: an immutable file with consecutive records of one instrument, in
-// checksummed blocks. It has an index on time, and one on order, trade and account ids. It needs none on sequence
-// numbers: they have no gaps, so the position of a record can be computed.
+// checksummed blocks. It has an index on time. It needs none on sequence numbers: they have no gaps, so the position of a
+// record can be computed.
 //
 // A table is written under a temporary name, synced and renamed, so a file with a table's name is complete. It is read
 // through a memory mapping if the file system has file descriptors, otherwise with ReadAt. No record is returned before
@@ -31,6 +31,9 @@
 // The checksums of blocks and pages cover the records before they are packed.
 //
 // # Ids
+//
+// Only v0.8 and earlier releases search this section. It is written because they get these files in snapshots, and
+// after a rollback.
 //
 // A group is 32,768 records, or 64 blocks. For each id of each record it has a place (a posting), which points to the
 // record:

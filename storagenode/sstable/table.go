@@ -7,8 +7,6 @@ import (
 	"hash/crc32"
 	"io"
 	"os"
-	"runtime"
-	"runtime/debug"
 	"sync/atomic"
 	"unsafe"
 
@@ -17,6 +15,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
+	"github.com/countinghouse/countinghouse/storagenode/internal/mapped"
 )
 
 // bitset is a set of numbers. Any goroutine may read it and add to it.
@@ -36,13 +35,8 @@ type Table struct {
 	mapped []byte   // the whole file, or nil
 	file   vfs.File // nil if the file is mapped
 	index  []byte
-	// A set bit means that this page of records or ids was read before. Such pages are not prefetched.
+	// A set bit means that this page of records was read before. Such pages are not prefetched.
 	pageOK bitset
-	idOK   bitset
-
-	idsAsked  atomic.Bool                 // the kernel was asked to read ahead all ids
-	blockEnds []atomic.Uint64             // see BlockEnd; 0 until it is known
-	idSums    []atomic.Pointer[pieceSums] // by page of ids; nil until a search has read it
 }
 
 // Open opens a table and checks its footer and index. A mapped table holds no file
@@ -81,8 +75,7 @@ func (t *Table) load() error {
 	if err := t.checkIndex(); err != nil {
 		return err
 	}
-	t.pageOK, t.idOK = newBitset(foot.recordPages()), newBitset(int(foot.pages))
-	t.blockEnds, t.idSums = make([]atomic.Uint64, foot.blocks), make([]atomic.Pointer[pieceSums], foot.pages)
+	t.pageOK = newBitset(foot.recordPages())
 	return t.mmap()
 }
 
@@ -349,17 +342,9 @@ func (t *Table) checksum(b []byte) (crc uint32, err error) {
 
 // guarded calls look, which reads a part of the mapping. A disk error raises a fault there, which
 // guarded returns as an error.
-func (t *Table) guarded(look func()) (err error) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		if r := recover(); r != nil {
-			fault, ok := r.(runtime.Error)
-			if _, hasAddr := r.(interface{ Addr() uintptr }); !ok || !hasAddr {
-				panic(r) //nolint:forbidigo // not a page fault: pass it on
-			}
-			err = t.corrupt(0, "read of mapped file failed: %v", fault)
-		}
-	}()
-	look()
+func (t *Table) guarded(look func()) error {
+	if fault := mapped.Read(look); fault != nil {
+		return t.corrupt(0, "read of mapped file failed: %v", fault)
+	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package sstable
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -39,7 +40,7 @@ func (t *Table) Verify(report func(*CorruptError), progress func(records int) er
 		}
 	}
 	for page := range uint64(t.foot.pages) {
-		if _, err := t.idPage(page); err != nil {
+		if err := t.verifyIDs(page); err != nil {
 			if err := damage(err); err != nil {
 				return err
 			}
@@ -86,6 +87,31 @@ func (t *Table) verifySums(sum *footer) error {
 	chain := CombineCRC(f.ChainBefore, sum.dataCRC, int64(f.Records())*record.Size)
 	if sum.dataCRC != f.dataCRC || chain != f.ChainAfter || sum.LastGlobalSeq != f.LastGlobalSeq || sum.LastTime != f.LastTime {
 		return t.corrupt(f.Size-FooterSize, "the footer's sums do not fit the records")
+	}
+	return nil
+}
+
+// verifyIDs verifies a page of the section of ids.
+func (t *Table) verifyIDs(page uint64) error {
+	off := t.foot.idsOff + page*pageSize
+	size := min(pageSize, t.foot.idsLen-page*pageSize)
+	var b []byte
+	if t.mapped != nil {
+		b = t.mapped[off:][:size]
+	} else {
+		b = make([]byte, size)
+		if err := t.readAt(b, int64(off)); err != nil {
+			return err
+		}
+	}
+	got, err := t.checksum(b)
+	if err != nil {
+		return err
+	}
+	if want := binary.LittleEndian.Uint32(t.index[t.foot.idSumsAt()+int(page)*sumSize:]); got != want {
+		c := t.corrupt(int64(off), "page %d of ids: CRC32C is %08x, stored is %08x; the table's records are not affected", page, got, want)
+		c.FirstSeq, c.LastSeq = 0, 0
+		return c
 	}
 	return nil
 }

@@ -91,6 +91,7 @@ func (s *Shard) append(index uint64, b *record.Batch, opens bool) (lastSeq uint6
 
 // grew counts the new bytes of a memtable, and starts a flush if one is due.
 func (s *Shard) grew(in *instrument, before, after int64) {
+	s.indexer.noteGrown(in, after-before)
 	total := s.memBytes.Add(after - before)
 	if last := s.work.lastGrown.Load(); last == nil || time.Since(*last) >= time.Millisecond { // not an allocation for each batch
 		s.work.lastGrown.Store(new(time.Now()))
@@ -214,5 +215,6 @@ func (s *Shard) putState(state *sharddir.State) error {
 	}
 	s.state, s.stateWritten = state, written
 	s.covered.Store(state.Covered)
+	s.indexer.merges.ring() // trims may have become durable, and streams may have left
 	return nil
 }

@@ -100,12 +100,17 @@ func (s *Shard) compactNext(in *instrument) bool {
 // hasRoomToCompact reports whether a copy of the parts leaves the memtables their half of the free space. A compaction
 // may free nothing, because the last snapshot keeps the parts.
 func (s *Shard) hasRoomToCompact(parts []*table) bool {
-	var bytes uint64
+	var bytes int64
 	for _, t := range parts {
-		bytes += uint64(t.meta.Size)
+		bytes += t.meta.Size
 	}
+	return s.hasRoomFor(bytes)
+}
+
+// hasRoomFor reports whether a new file leaves the memtables their half of the free space.
+func (s *Shard) hasRoomFor(bytes int64) bool {
 	free := s.opts.Disk.FreeBytes()
-	return !s.opts.Disk.Full() && (free == 0 || bytes <= free/2)
+	return !s.opts.Disk.Full() && (free == 0 || uint64(bytes) <= free/2)
 }
 
 func (s *Shard) compactTables(in *instrument, parts []*table) (sharddir.Table, error) {

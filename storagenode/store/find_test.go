@@ -1,65 +1,75 @@
 package store
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"runtime"
 	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/countinghouse/countinghouse/lab/diskfault"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/finding"
+	"github.com/countinghouse/countinghouse/storagenode/internal/findtest"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
+const findTestTimeout = time.Minute
+
 // findModel is a shard with all that it was given.
 type findModel struct {
+	*findtest.History
 	t       *testing.T
-	dice    *rand.Rand
+	fs      vfs.FS
+	dir     string
+	options Options
 	shard   *Shard
 	index   uint64
-	streams []record.Symbol
-
-	all     []record.Record // by global sequence number, less one
-	isVoid  map[uint64]bool
-	of      map[record.Symbol][]record.Record
 	stored  map[record.Symbol]int
-	trimmed map[record.Symbol]uint64 // seq
+
+	discarded atomic.Int32
 }
 
-func (m *findModel) add(sym record.Symbol, kind record.Type, fill func(*record.Record)) {
-	var r record.Record
-	r.Begin(kind)
-	r.Instrument, r.Seq, r.GlobalSeq, r.Time = sym, uint64(len(m.of[sym])+1), uint64(len(m.all)+1), int64(len(m.all)+1)
-	fill(&r)
-	m.all, m.of[sym] = append(m.all, r), append(m.of[sym], r)
-}
-
-func (m *findModel) addEvent() {
-	sym, id := m.streams[m.dice.IntN(1+m.dice.IntN(len(m.streams)))], func(n uint64) uint64 { return 1 + m.dice.Uint64N(1+m.dice.Uint64N(n)) }
-	switch n := m.dice.IntN(1000); {
-	case n == 0:
-		voided := m.of[sym][len(m.of[sym])-min(len(m.of[sym]), m.dice.IntN(40)):]
-		for _, r := range voided {
-			m.isVoid[r.GlobalSeq] = true
-		}
-		m.add(sym, record.TypeHistoryCut, func(r *record.Record) { r.HistoryCut().Records = uint64(len(voided)) })
-	case n < 10:
-		m.add(sym, record.TypeTradeBusted, func(r *record.Record) { r.TradeExecuted().TradeID = id(3000) })
-	case n < 20: // of an import
-		m.add(sym, record.TypeTradeBusted, func(r *record.Record) { r.TradeExecuted().MakerOrderID = id(r.GlobalSeq) })
-	case n < 300:
-		m.add(sym, record.TypeOrderCancel, func(r *record.Record) { r.OrderCancel().OrderID, r.OrderCancel().Account = id(3000), id(100) })
-	default:
-		m.add(sym, record.TypeTradeExecuted, func(r *record.Record) {
-			b := r.TradeExecuted()
-			b.TradeID, b.MakerOrderID, b.TakerOrderID, b.MakerAccount, b.TakerAccount = id(3000), id(3000), id(3000), id(100), id(100)
-		})
-		for back := range m.dice.Uint32N(3) {
-			m.add(sym, record.TypeAssetEntry, func(r *record.Record) { r.AssetEntry().Account, r.AssetEntry().Back = id(100), back+1 })
-		}
+func newFindModel(t *testing.T, seed uint64, fs vfs.FS, dir string, o Options) *findModel {
+	m := &findModel{History: findtest.New(seed, contracts(4)...), t: t, fs: fs, dir: dir, options: o, stored: map[record.Symbol]int{}}
+	m.WithCuts = true
+	m.options.OnIndexDiscarded = func(error) { m.discarded.Add(1) }
+	m.open()
+	t.Cleanup(func() { mustClose(t, m.shard) })
+	noError(t, m.shard.SetOwned(m.next(), m.Streams))
+	for _, sym := range m.Streams {
+		_, err := m.shard.OpenStream(m.next(), sym, 1)
+		noError(t, err)
 	}
+	return m
+}
+
+// withSmallIndex makes a file of about 200 events.
+func withSmallIndex(o Options) Options {
+	o.IndexSpillBytes = 16 << 10
+	return o
+}
+
+func (m *findModel) open() { m.shard = mustOpen(m.t, m.fs, m.dir, m.options) }
+
+// restart calls meanwhile while the shard is closed.
+func (m *findModel) restart(meanwhile func()) {
+	noError(m.t, m.shard.Flush())
+	mustClose(m.t, m.shard)
+	meanwhile()
+	m.open()
 }
 
 func (m *findModel) next() uint64 {
@@ -67,154 +77,344 @@ func (m *findModel) next() uint64 {
 	return m.index
 }
 
-func (m *findModel) store() {
-	for _, sym := range m.streams {
-		for rest := m.of[sym][m.stored[sym]:]; len(rest) > 0; {
-			n := min(len(rest), 1+m.dice.IntN(1<<m.dice.IntN(12)))
+// store adds events, and appends them stream by stream.
+func (m *findModel) store(events int) {
+	m.AddEvents(events)
+	for _, sym := range m.Streams {
+		for rest := m.Of[sym][m.stored[sym]:]; len(rest) > 0; {
+			n := min(len(rest), 1+m.Dice.IntN(1<<m.Dice.IntN(12)))
 			data, err := record.AppendBatch(nil, 1, rest[:n])
 			noError(m.t, err)
 			b, err := record.ParseBatch(data)
 			noError(m.t, err)
-			if m.dice.IntN(2) == 0 {
+			if m.Dice.IntN(2) == 0 {
 				b = packed(m.t, b)
 			}
 			_, err = m.shard.Append(m.next(), b)
 			noError(m.t, err)
 			rest = rest[n:]
 		}
-		m.stored[sym] = len(m.of[sym])
+		m.stored[sym] = len(m.Of[sym])
 	}
 }
 
-// stands reports whether a search may return a record.
-func (m *findModel) stands(r *record.Record) bool {
-	return !m.isVoid[r.GlobalSeq] && r.Seq > m.trimmed[r.Instrument]
+func (m *findModel) trim(sym record.Symbol, seq uint64) {
+	m.Trimmed[sym] = max(m.Trimmed[sym], seq)
+	trim, err := m.shard.describe(m.shard.find0(sym), seq)
+	trim.Where = "/lake"
+	noError(m.t, err, m.shard.Trim(m.next(), []StreamTrim{{Instrument: sym, Trim: trim}}))
 }
 
-// compare pages through one random query.
-func (m *findModel) compare() {
-	q := &storagepb.FindQuery{Sought: finding.Fills + finding.Sought(m.dice.IntN(3)), Id: 20 + m.dice.Uint64N(90), Limit: 1 + m.dice.Uint32N(100)}
-	if m.dice.IntN(3) == 0 {
-		q.Instrument = m.streams[m.dice.IntN(len(m.streams))].String()
-	}
-	var want, got []uint64
-	wholeAfter, lacked := uint64(0), uint64(0)
-	busts := slices.DeleteFunc(slices.Clone(m.all), func(r record.Record) bool { return !finding.IsBust(&r) || !m.stands(&r) })
-	for i := range slices.Backward(m.all) {
-		r := &m.all[i]
-		isSought := r.HasID(finding.IndexID(q.Sought, q.Id)) && (q.Instrument == "" || q.Instrument == r.Instrument.String())
-		switch {
-		case !isSought, q.Sought == finding.Fills && r.Type != record.TypeTradeExecuted, q.Sought == finding.Order && r.Type == record.TypeTradeBusted:
-		case m.stands(r):
-			want = append(want, r.GlobalSeq)
-		case !m.isVoid[r.GlobalSeq]:
-			lacked = max(lacked, r.GlobalSeq)
+// await yields to the background until a condition holds.
+func (m *findModel) await(what string, holds func() bool) {
+	m.t.Helper()
+	ctx, cancel := context.WithTimeout(m.t.Context(), findTestTimeout)
+	defer cancel()
+	for ; !holds(); runtime.Gosched() {
+		if ctx.Err() != nil {
+			m.t.Fatalf("time-out until %s", what)
 		}
 	}
-	for workMax := 4 << m.dice.IntN(14); q.Before != 1; {
-		found, err := m.shard.findWithin(m.t.Context(), q, workMax)
-		noError(m.t, err)
+}
+
+// find asks again while the index is being built, as a client does.
+func (m *findModel) find(query *storagepb.FindQuery, workMax int) (found *storagepb.Findings) {
+	q, err := finding.QueryOf(query)
+	noError(m.t, err)
+	m.await("the index is built", func() bool {
+		found, err = m.shard.findWithin(m.t.Context(), q, workMax)
+		return !errors.Is(err, rpcerr.ErrUnavailable)
+	})
+	noError(m.t, err)
+	return found
+}
+
+// compare checks random searches of both kinds.
+func (m *findModel) compare(queries int) {
+	busts := m.Busts()
+	for range queries {
+		m.compareGet()
+		m.compareFind(m.Query(), busts)
+	}
+}
+
+func (m *findModel) compareFind(q *storagepb.FindQuery, busts []record.Record) {
+	want, lacked := m.Scan(q)
+	var got [][]record.Record
+	asked, wholeAfter := q.String(), uint64(0)
+	for workMax, hasMore := 4<<m.Dice.IntN(14), true; hasMore; {
+		found := m.find(q, workMax)
 		events, err := found.Events.Split()
 		suspects, failed := found.Busts.Split()
 		noError(m.t, err, failed)
-		answered := slices.Concat(slices.Concat(suspects, events)...)
 		for _, rs := range events {
-			got = append(got, rs[0].GlobalSeq)
-			m.compareDetails(rs)
-			isLater := func(bust record.Record) bool {
-				b, t := bust.TradeExecuted(), rs[0].TradeExecuted()
-				namesIt := b.TradeID == t.TradeID || b.TradeID == 0 && b.MakerOrderID == t.GlobalSeq
-				return namesIt && finding.IsBust(&bust) && b.Instrument == t.Instrument && b.GlobalSeq > t.GlobalSeq
-			}
-			if hasBust := slices.ContainsFunc(busts, isLater); finding.IsTrade(&rs[0]) && slices.ContainsFunc(answered, isLater) != hasBust {
+			if hasBust := findtest.HasBust(&rs[0], busts); findtest.HasBust(&rs[0], slices.Concat(suspects...)) != hasBust {
 				m.t.Fatalf("%v: %s has a bust: %v", q, &rs[0], hasBust)
 			}
 		}
-		if len(events) > int(q.Limit) || q.Before != 0 && found.Floor+1 >= q.Before {
-			m.t.Fatalf("%v: %d events, down to %d", q, len(events), found.Floor)
+		hasMore, wholeAfter = found.Floor+found.Ceiling != 0, max(wholeAfter, found.TrimmedGlobalSeq)
+		after, before := q.After, q.Before
+		if q.OldestFirst {
+			slices.Reverse(events)
+			q.After = found.Ceiling - 1
+		} else {
+			q.Before = found.Floor + 1
 		}
-		q.Before, wholeAfter = found.Floor+1, found.TrimmedGlobalSeq
+		if isStuck := hasMore && q.After == after && q.Before == before; isStuck || len(events) > int(q.Limit) {
+			m.t.Fatalf("%v: %d events, between %d and %d", q, len(events), found.Floor, found.Ceiling)
+		}
+		got = append(got, events...)
 	}
-	if !slices.Equal(got, want) || lacked > wholeAfter {
-		m.t.Fatalf("%v:\n got %v, whole after %d\nwant %v, trimmed up to %d", q, got, wholeAfter, want, lacked)
+	if !slices.EqualFunc(got, want, slices.Equal) || lacked > wholeAfter {
+		m.t.Fatalf("%s:\n got %v, whole after %d\nwant %v, trimmed up to %d", asked, positions(got), wholeAfter, positions(want), lacked)
 	}
 }
 
-func (m *findModel) compareDetails(rs []record.Record) {
-	end := rs[0].GlobalSeq
-	for int(end) < len(m.all) && m.all[end].Back() != 0 {
-		end++
+func positions(events [][]record.Record) (all []uint64) {
+	for _, rs := range events {
+		all = append(all, rs[0].GlobalSeq)
 	}
-	if want := m.all[rs[0].GlobalSeq-1 : end]; !slices.Equal(rs, want) {
-		m.t.Fatalf("got %v, want %v", rs, want)
+	return all
+}
+
+func (m *findModel) compareGet() {
+	sym := m.Streams[m.Dice.IntN(len(m.Streams))]
+	q := GetQuery{Instrument: sym, ID: record.ID{Kind: record.OrderID + record.IDKind(m.Dice.IntN(3)), Value: 1 + m.Dice.Uint64N(30)}}
+	if m.Dice.IntN(8) == 0 {
+		q.ID = record.ID{Kind: record.AccountID, Value: record.CutAccount}
+	}
+	q.FromSeq = m.Dice.Uint64N(2) * m.Dice.Uint64N(uint64(len(m.Of[sym])+2))
+	var got, want []record.Record
+	lacksSome := false
+	for i := range m.Of[sym] {
+		switch r := &m.Of[sym][i]; {
+		case r.Seq < q.FromSeq || !r.HasID(q.ID):
+		case r.Seq <= m.Trimmed[sym]:
+			lacksSome = true
+		default:
+			want = append(want, *r)
+		}
+	}
+	err := m.shard.Get(m.t.Context(), q, func(rs []record.Record) error {
+		got = append(got, rs...)
+		return nil
+	})
+	if isTrimmed := errors.Is(err, rpcerr.ErrTrimmed); !slices.Equal(got, want) || isTrimmed != (err != nil) || lacksSome && !isTrimmed {
+		m.t.Fatalf("%+v: %d records, %v; want %d", q, len(got), err, len(want))
+	}
+}
+
+// moveTo moves all streams to another shard, which the model then follows.
+func (m *findModel) moveTo(dir string) {
+	from := m.shard
+	defer mustClose(m.t, from)
+	m.dir = dir
+	m.open()
+	step := func(s *Shard, action storagepb.MoveAction, step *storagepb.MoveStep) {
+		step.Action, step.After = action, s.Moves().GetIndex()
+		noError(m.t, s.StepMove(m.next(), step))
+	}
+	move := &storagepb.Move{Id: 1, Streams: slices.Sorted(slices.Values(from.Holdings().Held)), Peer: &storagepb.Peer{Shard: "other"}}
+	step(from, storagepb.MoveAction_MOVE_ACTION_OFFER, &storagepb.MoveStep{Move: move})
+	step(m.shard, storagepb.MoveAction_MOVE_ACTION_ACCEPT, &storagepb.MoveStep{Move: move})
+	step(from, storagepb.MoveAction_MOVE_ACTION_FREEZE, new(storagepb.MoveStep))
+	for {
+		got, err := from.Fetch(from.Moves().Leaving, m.shard.Copies(), 700)
+		noError(m.t, err)
+		if got.Handover != nil {
+			step(m.shard, storagepb.MoveAction_MOVE_ACTION_TAKE_OVER, &storagepb.MoveStep{Handover: got.Handover})
+			break
+		}
+		pieces := make([]Piece, len(got.Pieces))
+		for i := range pieces {
+			pieces[i], err = ParsePiece(got.Pieces[i])
+			noError(m.t, err)
+		}
+		noError(m.t, m.shard.Copy(m.next(), pieces))
+		if found := m.find(&storagepb.FindQuery{Sought: finding.Fills, Id: 1, Limit: 1}, findWorkMax); found.Events != nil {
+			m.t.Fatalf("a stream that has not arrived is found: %v", found)
+		}
+	}
+	step(from, storagepb.MoveAction_MOVE_ACTION_DROP, new(storagepb.MoveStep))
+	step(m.shard, storagepb.MoveAction_MOVE_ACTION_CLOSE, new(storagepb.MoveStep))
+	q, err := finding.QueryOf(&storagepb.FindQuery{Sought: finding.Fills, Id: 1, Limit: 1})
+	noError(m.t, err)
+	left, err := from.Find(m.t.Context(), q)
+	if err != nil || left.Events != nil {
+		m.t.Fatalf("the source finds %v, %v", left, err)
 	}
 }
 
 func TestFindAgreesWithAScan(t *testing.T) {
+	long.Scenario(t)
 	for _, c := range []struct {
 		fs     vfs.FS
 		dir    string
 		o      Options
 		events int // in a round
 	}{
-		{vfs.NewMem(), "shard", smallOptions(t), 500},
-		{vfs.Default, t.TempDir(), Options{}, 14_000}, // tables with several groups of ids
+		{vfs.NewMem(), "", withSmallIndex(smallOptions(t)), 400},
+		{vfs.Default, t.TempDir(), Options{IndexSpillBytes: 256 << 10}, 6000},
 	} {
-		m := &findModel{
-			t: t, dice: rand.New(rand.NewPCG(7, uint64(c.events))), shard: mustOpen(t, c.fs, c.dir, c.o), streams: contracts(4),
-			isVoid: map[uint64]bool{}, of: map[record.Symbol][]record.Record{}, stored: map[record.Symbol]int{}, trimmed: map[record.Symbol]uint64{},
+		m := newFindModel(t, uint64(c.events), c.fs, c.fs.PathJoin(c.dir, "shard"), c.o)
+		trim := func() {
+			sym := m.Streams[m.Dice.IntN(2)]
+			m.trim(sym, 1+m.Dice.Uint64N(uint64(len(m.Of[sym]))))
 		}
-		noError(t, m.shard.SetOwned(m.next(), m.streams))
-		for _, sym := range m.streams {
-			_, err := m.shard.OpenStream(m.next(), sym, 1)
-			noError(t, err)
+		reseed := func() {
+			seed := c.fs.PathJoin(c.dir, "seed")
+			noError(t, persistTo(m.shard, seed))
+			m.restart(func() { m.dir = seed })
 		}
-		for round := range 6 {
-			for range c.events {
-				m.addEvent()
+		flush, restart, move := func() { noError(t, m.shard.Flush()) }, func() { m.restart(func() {}) }, func() { m.moveTo(c.fs.PathJoin(c.dir, "target")) }
+		for _, change := range []func(){func() {}, flush, restart, trim, trim, restart, move, trim, reseed, flush} {
+			m.store(c.events)
+			change()
+			m.compare(12)
+			for range 20 { // small runs
+				m.store(3)
+				m.find(m.Query(), 1)
 			}
-			m.store()
-			switch sym := m.streams[round%2]; round {
-			case 3:
-				noError(t, m.shard.Flush())
-			case 4, 5:
-				m.trimmed[sym] = 1 + m.dice.Uint64N(uint64(len(m.of[sym])))
-				trim, err := m.shard.describe(m.shard.find0(sym), m.trimmed[sym])
-				trim.Where = "/lake"
-				noError(t, err, m.shard.Trim(m.next(), []StreamTrim{{Instrument: sym, Trim: trim}}))
-			}
-			for range 8 {
-				m.compare()
-			}
+			m.compare(4)
 		}
-		mustClose(t, m.shard)
+		if m.discarded.Load() != 0 || m.shard.indexer.runs.FileBytes() == 0 {
+			t.Errorf("%d indexes were discarded; the last has %d bytes in files", m.discarded.Load(), m.shard.indexer.runs.FileBytes())
+		}
 	}
 }
 
-func TestATrimDuringASearchRevivesNoVoidTrade(t *testing.T) {
-	sym := contracts(1)[0]
-	m := &findModel{
-		t: t, dice: rand.New(rand.NewPCG(1, 1)), shard: mustOpen(t, vfs.NewMem(), "shard", smallOptions(t)), streams: []record.Symbol{sym},
-		of: map[record.Symbol][]record.Record{}, stored: map[record.Symbol]int{},
-	}
-	defer mustClose(t, m.shard)
-	noError(t, m.shard.SetOwned(m.next(), m.streams))
-	_, err := m.shard.OpenStream(m.next(), sym, 1)
-	noError(t, err)
-	m.add(sym, record.TypeTradeExecuted, func(r *record.Record) { r.TradeExecuted().TradeID = 1 })
-	m.add(sym, record.TypeHistoryCut, func(r *record.Record) { r.HistoryCut().Records = 1 })
-	m.store()
+// awaitFiles returns once no more is to be written than a small rest in memory.
+func (m *findModel) awaitFiles() {
+	m.find(m.Query(), 1)
+	m.await("the index is in files", func() bool { return !m.shard.indexer.runs.NeedsSpill() })
+}
 
-	q, err := finding.QueryOf(&storagepb.FindQuery{Sought: finding.Trades, Id: 1, Limit: 1})
-	noError(t, err)
-	f, events := finders.Get().(*finder), finding.NewEvents()
-	defer f.release()
-	f.shard, f.q, f.workMax = m.shard, q, findWorkMax
-	f.begin(m.shard.owned.Load())
-	trim, err := m.shard.describe(m.shard.find0(sym), 2)
-	trim.Where = "/lake"
-	noError(t, err, m.shard.Trim(m.next(), []StreamTrim{{Instrument: sym, Trim: trim}}))
-	if _, err := f.merge(t.Context(), events); events.Len() > 0 || !errors.Is(err, errGone) {
-		t.Errorf("%d events, %v: want the search to begin again", events.Len(), err)
+func TestADamagedIndexIsBuiltAgain(t *testing.T) {
+	long.Scenario(t)
+	m := newFindModel(t, 1, vfs.Default, filepath.Join(t.TempDir(), "shard"), withSmallIndex(Options{}))
+	m.store(1500)
+	each := func(pattern string, spoil func(path string, content []byte) error) func() {
+		return func() {
+			paths, err := filepath.Glob(filepath.Join(m.dir, indexDir, pattern))
+			if err != nil || len(paths) == 0 {
+				t.Fatalf("%s: %v, %v", pattern, paths, err)
+			}
+			for _, path := range paths {
+				content, err := os.ReadFile(path)
+				noError(t, err, spoil(path, content))
+			}
+		}
 	}
+	flip := func(first, stride int) func(string, []byte) error {
+		return func(path string, content []byte) error {
+			for i := (first + len(content)) % len(content); i < len(content)-max(0, 2*stride); i += max(stride, 1) {
+				content[i] ^= 1
+			}
+			return os.WriteFile(path, content, 0o644)
+		}
+	}
+	remove := func(path string, _ []byte) error { return os.Remove(path) }
+	for i, spoil := range []func(){
+		each("*.run", flip(3, 1024)), each("*.run", flip(1009, 1024)), each("*.run", flip(-1, 0)), each("*.run", remove), each("MANIFEST", flip(-1, 0)),
+		each("*.run", func(path string, content []byte) error { return os.Truncate(path, int64(len(content)/2)) }),
+	} {
+		m.awaitFiles()
+		m.restart(spoil)
+		m.compare(20)
+		if got := int(m.discarded.Load()); got != i+1 {
+			t.Fatalf("after %d kinds of damage the index was discarded %d times", i+1, got)
+		}
+	}
+	m.awaitFiles()
+	m.restart(each("MANIFEST", remove))
+	m.compare(10)
+}
+
+// After a crash the log may lack what the index has seen, and other records then get the same numbers.
+func TestAnIndexAheadOfItsShardHidesNothing(t *testing.T) {
+	mem := vfs.NewCrashableMem()
+	m := newFindModel(t, 1, mem, "shard", withSmallIndex(Options{}))
+	m.store(300)
+	noError(t, m.shard.Flush())
+	m.store(900)
+	m.trim(m.Streams[0], uint64(len(m.Of[m.Streams[0]])))
+	m.store(900)
+	m.awaitFiles()
+	m.fs = mem.CrashClone(vfs.CrashCloneCfg{})
+	mustClose(t, m.shard)
+
+	m.History = findtest.New(1, m.Streams...)
+	m.WithCuts = true
+	m.AddEvents(300)
+	for _, sym := range m.Streams {
+		m.stored[sym] = len(m.Of[sym])
+	}
+	m.Dice = rand.New(rand.NewPCG(2, 2))
+	m.open()
+	m.compare(10)
+	m.store(100)
+	m.restart(func() {})
+	m.store(600)
+	m.compare(30)
+	if m.discarded.Load() != 0 {
+		t.Error("the index was discarded")
+	}
+}
+
+func TestFindIsRefusedWhileTheIndexIsBehindAndGetIsNot(t *testing.T) {
+	var isFull atomic.Bool
+	isFull.Store(true)
+	fs := diskfault.Wrap(vfs.NewMem(), diskfault.Failing(func(op diskfault.Op) error {
+		if isFull.Load() && op.Kind.Changes() && strings.HasSuffix(op.Path, ".run") {
+			return syscall.ENOSPC
+		}
+		return nil
+	}))
+	o := withSmallIndex(smallOptions(t))
+	o.FullDiskRetry = 1
+	m := newFindModel(t, 1, fs, "shard", o)
+	m.store(3000)
+	q, err := finding.QueryOf(&storagepb.FindQuery{Sought: finding.Fills, Id: 1, Limit: 1})
+	noError(t, err)
+	_, err = m.shard.Find(t.Context(), q)
+	wantCode(t, "a search", err, storagepb.Code_CODE_UNAVAILABLE)
+	for range 20 {
+		m.compareGet()
+	}
+	isFull.Store(false)
+	m.compare(10)
+}
+
+func TestTrimsFreeTheIndex(t *testing.T) {
+	m := newFindModel(t, 1, vfs.NewMem(), "shard", withSmallIndex(Options{}))
+	m.store(2000)
+	m.awaitFiles()
+	before := m.shard.indexer.runs.FileBytes()
+	for _, sym := range m.Streams {
+		m.trim(sym, uint64(len(m.Of[sym])-20))
+	}
+	noError(t, m.shard.Flush())
+	m.await(fmt.Sprint("the files are much smaller than ", before), func() bool { return m.shard.indexer.runs.FileBytes() < before/3 })
+	m.compare(10)
+}
+
+func TestCatalogThroughFollowsTermsAndOpenings(t *testing.T) {
+	m := newFindModel(t, 1, vfs.NewMem(), "shard", Options{})
+	noError(t, m.shard.SetOwned(m.next(), append(contracts(4), accountStream)))
+	_, err := m.shard.OpenStream(m.next(), accountStream, 1)
+	noError(t, err)
+	m.Streams = []record.Symbol{accountStream}
+	want := func(terms, openings uint64) {
+		t.Helper()
+		m.store(0)
+		if gotTerms, gotOpenings, err := m.shard.CatalogThrough(); gotTerms != terms || gotOpenings != openings || err != nil {
+			t.Fatalf("got %d and %d, %v; want %d and %d", gotTerms, gotOpenings, err, terms, openings)
+		}
+	}
+	m.Add(accountStream, record.TypeOrderNamed, func(r *record.Record) { r.Note().Topic = record.TopicTerms })
+	m.Add(accountStream, record.TypeAccountOpened, func(r *record.Record) { r.AccountOpened().Account = 5 })
+	m.Add(accountStream, record.TypeDeposit, func(r *record.Record) { r.AccountOpened().Account = 5 })
+	want(1, 2)
+	m.Add(accountStream, record.TypeOrderNamed, func(r *record.Record) { r.Note().Topic = record.TopicOwner })
+	want(1, 4)
 }

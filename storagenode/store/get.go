@@ -3,12 +3,15 @@ package store
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
-	"sort"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/finding"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
+	"github.com/countinghouse/countinghouse/storagenode/sstable"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+	"github.com/countinghouse/countinghouse/storagenode/store/index"
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 )
 
@@ -42,9 +45,21 @@ func (s *Shard) Get(ctx context.Context, q GetQuery, yield func([]record.Record)
 		instruments = append([]*instrument{releasedAs(set.stubs[i])}, instruments...)
 	}
 	s.metrics.gets.Add(1)
-	g := &search{ctx: ctx, shard: s, id: q.ID, from: q.FromSeq, limit: q.Limit, yield: yield}
-	for _, in := range instruments {
-		if err := g.instrument(in); err != nil {
+	ends := make([]uint64, len(instruments)) // the index will have the records up to there
+	for i, in := range instruments {
+		ends[i] = in.view.Load().lastSeq
+	}
+	c, err := s.indexer.cover()
+	if err != nil {
+		return err
+	}
+	defer c.Release()
+	f := finders.Get().(*finder)
+	defer f.release()
+	f.shard, f.coverage = s, c
+	g := &search{finder: f, ctx: ctx, id: q.ID, from: q.FromSeq, limit: q.Limit, yield: yield}
+	for i, in := range instruments {
+		if err := g.instrument(in, ends[i]); err != nil {
 			if errors.Is(err, errEnough) {
 				return g.left
 			}
@@ -55,14 +70,17 @@ func (s *Shard) Get(ctx context.Context, q GetQuery, yield func([]record.Record)
 }
 
 type search struct {
+	*finder
 	ctx   context.Context
-	shard *Shard
 	id    record.ID
 	from  uint64
 	limit uint64 // 0: none
 	found uint64
 	yield func([]record.Record) error
 	left  error // CODE_TRIMMED if trimmed records may carry the id
+
+	next      uint64 // the first seq of the present instrument that is not searched yet
+	isDamaged bool   // the index
 }
 
 // emit passes matching records to the caller, up to the limit.
@@ -80,67 +98,131 @@ func (g *search) emit(rs []record.Record) error {
 	return g.yield(rs)
 }
 
-// instrument searches the records that the instrument holds at the time of the call.
-func (g *search) instrument(in *instrument) error {
-	v := in.view.Load()
-	next, heals := g.begin(in, v), 0
-	for i := v.tableOf(next); i < len(v.tables); i++ {
-		t := v.tables[i]
-		if t.mayHold(g.id) {
-			err := g.table(t, &next)
-			if err != nil && g.shard.healed(in, t, err, heals) {
-				err, heals = errGone, heals+1
-			}
-			if errors.Is(err, errGone) {
-				v = in.view.Load()
-				if next <= v.trimmed() {
-					next = g.begin(in, v)
-				}
-				i = v.tableOf(next) - 1
-				continue
-			}
+// instrument searches a stream up to a seq. It reads what the index lacks, so it works while that is being built.
+func (g *search) instrument(in *instrument, last uint64) error {
+	g.next = max(g.from, 1)
+	for {
+		g.turnTo(in)
+		if g.next <= g.v.trimmed() {
+			g.skipTrimmed()
+		}
+		err := g.indexed(min(last, g.through(in)))
+		if errors.Is(err, index.ErrDamaged) {
+			g.shard.indexer.discard(&g.coverage, err)
+			g.isDamaged, err = true, nil
+		}
+		if err == nil {
+			err = g.unindexed(last)
+		}
+		if !errors.Is(err, errGone) {
+			return err
+		}
+		if err := g.ctx.Err(); err != nil {
+			return err
+		}
+	}
+}
+
+// skipTrimmed sets g.left if a trimmed record may carry the id.
+func (g *search) skipTrimmed() {
+	if g.left == nil && g.v.trim.IDs.Has(g.id) {
+		g.left = g.in.trimmedError(g.v)
+	}
+	g.next = g.v.trimmed() + 1
+}
+
+// indexed follows the index up to a seq.
+func (g *search) indexed(last uint64) error {
+	if g.next > last || g.isDamaged {
+		return nil
+	}
+	entries := within(g.in, 0)
+	entries.Before, entries.OldestFirst = g.v.lastGlobalSeq+1, true
+	if g.next > 1 {
+		first, err := g.At(g.next)
+		if first == nil {
+			return err
+		}
+		entries.After = first.GlobalSeq - 1
+	}
+	g.entries.Open(g.Snapshot, finding.KeysOf(g.in.sym, g.id), entries)
+	for g.entries.Next() {
+		e := &g.entries.Entry
+		if e.Seq < g.next || e.Seq > last {
+			continue
+		}
+		r, err := g.recordOf(e)
+		if r != nil {
+			err = g.pass(g.window[e.Seq-g.window[0].Seq:][:1])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if g.entries.Err() == nil {
+		g.next = last + 1
+	}
+	return g.entries.Err()
+}
+
+// unindexed reads all records up to a seq, but for the tables whose range of ids rules them out.
+func (g *search) unindexed(last uint64) error {
+	for g.next <= min(last, g.v.lastSeq) {
+		if err := g.ctx.Err(); err != nil {
+			return err
+		}
+		if g.next <= g.v.flushedSeq {
+			t, mayHold := g.v.tables[g.v.tableOf(g.next)], false
+			err := g.withTable(g.in, t, func(open *sstable.Table) error {
+				ids := open.Info().IDs
+				mayHold = ids.Has(g.id)
+				return nil
+			})
 			if err != nil {
 				return err
 			}
+			if !mayHold {
+				g.next = t.meta.Last + 1
+				continue
+			}
 		}
-		next, heals = t.meta.Last+1, 0
-	}
-	return v.mem.SearchFrom(g.id, next, func(rs []record.Record) error { return g.emitFrom(rs, next) })
-}
-
-// begin returns the first sequence number to search. It sets g.left if a trimmed record may carry the id.
-func (g *search) begin(in *instrument, v *view) uint64 {
-	if v.trim != nil && g.from <= v.trimmed() && v.trim.IDs.Has(g.id) && g.left == nil {
-		g.left = in.trimmedError(v)
-	}
-	return max(v.trimmed()+1, g.from)
-}
-
-// emitFrom passes the records from sequence number next on to the caller.
-func (g *search) emitFrom(rs []record.Record, next uint64) error {
-	if rs[0].Seq < next {
-		if rs = rs[sort.Search(len(rs), func(i int) bool { return rs[i].Seq >= next }):]; len(rs) == 0 {
-			return nil
+		if err := g.scan(min(last, g.v.endOfPart(g.next))); err != nil {
+			return err
 		}
 	}
-	return g.emit(rs)
+	return nil
 }
 
-// table searches a table from sequence number next, and moves next past each match.
-func (g *search) table(t *table, next *uint64) error {
-	if err := g.ctx.Err(); err != nil {
-		return err
+// endOfPart returns the last seq of the table or the memtable that holds seq.
+func (v *view) endOfPart(seq uint64) uint64 {
+	if seq > v.flushedSeq {
+		return v.lastSeq
 	}
-	open, err := t.pin()
-	if err != nil {
-		return err
+	return v.tables[v.tableOf(seq)].meta.Last
+}
+
+func (g *search) scan(last uint64) error {
+	it := Iterator{shard: g.shard, in: g.in, next: g.next, to: last, left: math.MaxUint64}
+	defer it.Close()
+	for it.Next() {
+		if err := g.pass(it.Records()); err != nil {
+			return err
+		}
 	}
-	defer t.unpin()
-	// Skip the records before next: they are trimmed, or were already searched before a compaction moved them here.
-	st, err := open.LookupFrom(g.id, *next, func(rs []record.Record) error {
-		*next = rs[len(rs)-1].Seq + 1
-		return g.emit(rs)
-	})
-	g.shard.metrics.looked(st)
-	return err
+	if errors.Is(it.Err(), rpcerr.ErrTrimmed) {
+		return errGone
+	}
+	return it.Err()
+}
+
+// pass emits those of some consecutive records that carry the id, and moves next past them.
+func (g *search) pass(rs []record.Record) error {
+	g.next = rs[len(rs)-1].Seq + 1
+	for i := record.IndexID(rs, g.id); i >= 0; i = record.IndexID(rs, g.id) {
+		if err := g.emit(rs[i : i+1]); err != nil {
+			return err
+		}
+		rs = rs[i+1:]
+	}
+	return nil
 }

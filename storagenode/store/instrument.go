@@ -38,12 +38,15 @@ type instrument struct {
 	hasDir bool // guarded by diskMu
 	gone   bool // taken off the list; guarded by diskMu
 
-	durableSeq atomic.Uint64        // last seq of the manifest in the directory
-	durable    atomic.Uint64        // index of that manifest; since without one
-	quiet      atomic.Pointer[view] // what the file QUIET holds, or nil
-	queued     atomic.Bool          // in the flush queue
-	watch      atomic.Pointer[chan struct{}]
-	movedTo    atomic.Pointer[string] // set before a move drops the records: the shard that has them
+	durableSeq  atomic.Uint64        // last seq of the manifest in the directory
+	durableTrim atomic.Uint64        // last trimmed seq of that manifest
+	durable     atomic.Uint64        // index of that manifest; since without one
+	quiet       atomic.Pointer[view] // what the file QUIET holds, or nil
+	queued      atomic.Bool          // in the flush queue
+	watch       atomic.Pointer[chan struct{}]
+	movedTo     atomic.Pointer[string] // set before a move drops the records: the shard that has them
+
+	indexing indexing
 }
 
 func newInstrument(dir string, sym record.Symbol, since uint64) *instrument {
@@ -58,6 +61,9 @@ func (in *instrument) setDisk(m *sharddir.Manifest) {
 	in.disk = m
 	in.durableSeq.Store(m.LastSeq)
 	in.durable.Store(m.Index)
+	if m.Trim != nil {
+		in.durableTrim.Store(m.Trim.Seq)
+	}
 }
 
 // publish makes v the current view. The caller holds mu.

@@ -7,7 +7,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
-	"github.com/countinghouse/countinghouse/storagenode/sstable"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -19,7 +18,7 @@ type metrics struct {
 	stalls, stallNanos                               atomic.Uint64
 	flushes, flushNanos, flushBytes                  atomic.Uint64
 	compactions, compactionBytes, compactionFailures atomic.Uint64
-	gets, getBlocks, getWasted                       atomic.Uint64
+	gets, indexRebuilds, indexFailures               atomic.Uint64
 	scans, corruptReads                              atomic.Uint64
 	snapshots                                        atomic.Uint64
 	trimmedTables, trimmedBytes                      atomic.Uint64
@@ -36,11 +35,6 @@ func (m *metrics) refusedErr(err error) {
 	if errors.As(err, &e) {
 		m.refused(e.Code)
 	}
-}
-
-func (m *metrics) looked(st sstable.LookupStats) {
-	m.getBlocks.Add(uint64(st.Blocks))
-	m.getWasted.Add(uint64(st.FalsePositives))
 }
 
 func desc(name, help string, labels ...string) *prometheus.Desc {
@@ -66,8 +60,15 @@ var samples = []struct {
 	{desc("compaction_bytes_total", "Bytes of tables written by compactions."), prometheus.CounterValue, counter(func(m *metrics) *atomic.Uint64 { return &m.compactionBytes })},
 	{desc("compaction_failures_total", "Compactions abandoned because a table is damaged or the disk is full."), prometheus.CounterValue, counter(func(m *metrics) *atomic.Uint64 { return &m.compactionFailures })},
 	{desc("gets_total", "Searches by id."), prometheus.CounterValue, counter(func(m *metrics) *atomic.Uint64 { return &m.gets })},
-	{desc("get_blocks_total", "Table blocks read by searches."), prometheus.CounterValue, counter(func(m *metrics) *atomic.Uint64 { return &m.getBlocks })},
-	{desc("get_block_misses_total", "Table blocks that a search read without finding a match."), prometheus.CounterValue, counter(func(m *metrics) *atomic.Uint64 { return &m.getWasted })},
+	{desc("index_rebuilds_total", "Times that the index was found damaged, and built again."), prometheus.CounterValue, counter(func(m *metrics) *atomic.Uint64 { return &m.indexRebuilds })},
+	{desc("index_write_failures_total", "Files of the index that could not be written."), prometheus.CounterValue, counter(func(m *metrics) *atomic.Uint64 { return &m.indexFailures })},
+	{desc("index_building", "1 while the index is being built, and lookups are refused."), prometheus.GaugeValue, func(s *Shard) float64 {
+		if s.indexer.isBuilding.Load() {
+			return 1
+		}
+		return 0
+	}},
+	{desc("index_file_bytes", "Bytes of the index's files."), prometheus.GaugeValue, func(s *Shard) float64 { return float64(s.indexer.runs.FileBytes()) }},
 	{desc("scans_total", "Scans started."), prometheus.CounterValue, counter(func(m *metrics) *atomic.Uint64 { return &m.scans })},
 	{desc("corrupt_reads_total", "Reads that hit a damaged table."), prometheus.CounterValue, counter(func(m *metrics) *atomic.Uint64 { return &m.corruptReads })},
 	{desc("snapshots_total", "Snapshots persisted."), prometheus.CounterValue, counter(func(m *metrics) *atomic.Uint64 { return &m.snapshots })},

@@ -30,7 +30,9 @@ func Open(fs vfs.FS, dir string, opts Options) (*Shard, error) {
 	if err := s.load(); err != nil {
 		return nil, errors.Join(fmt.Errorf("store %s: %w", dir, err), lock.Close())
 	}
+	s.indexer.open(s)
 	s.work.start(s)
+	s.indexer.start(&s.work)
 	return s, nil
 }
 

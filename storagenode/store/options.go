@@ -16,6 +16,8 @@ type Options struct {
 	// would be rewritten once more. An instrument with thousands of tables gets larger
 	// ones.
 	TableBytesMax int64
+	// IndexSpillBytes is the size in bytes at which the part of the index that is in memory becomes a file; default 16 MiB.
+	IndexSpillBytes int64
 	// OpenTablesMax limits the tables that are mapped into memory; default 4096. Tables
 	// that are being read stay mapped even above it.
 	OpenTablesMax int
@@ -32,6 +34,8 @@ type Options struct {
 	Peers func() []Peer
 	// OnRepaired is called after a damaged file was replaced or deleted. name is relative to the shard's directory.
 	OnRepaired func(name string)
+	// OnIndexDiscarded is called when the index is found damaged, and is built again. It must not call the shard.
+	OnIndexDiscarded func(damage error)
 }
 
 // Disk reports the space on a disk. Every Append asks, so the methods must be cheap.
@@ -51,6 +55,7 @@ const (
 	defaultMemtableBytesMax      = 64 << 20
 	defaultMemtableTotalBytesMax = 256 << 20
 	defaultTableBytesMax         = 64 << 20
+	defaultIndexSpillBytes       = 16 << 20
 	defaultOpenTablesMax         = 4096
 	defaultFullDiskRetry         = time.Second
 )
@@ -84,6 +89,12 @@ func (o Options) withDefaults() Options {
 	}
 	if o.TableBytesMax <= 0 {
 		o.TableBytesMax = defaultTableBytesMax
+	}
+	if o.IndexSpillBytes <= 0 {
+		o.IndexSpillBytes = defaultIndexSpillBytes
+	}
+	if o.OnIndexDiscarded == nil {
+		o.OnIndexDiscarded = func(error) {}
 	}
 	if o.OpenTablesMax <= 0 {
 		o.OpenTablesMax = defaultOpenTablesMax

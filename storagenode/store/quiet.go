@@ -224,3 +224,11 @@ func (in *instrument) savedSeq() uint64 {
 	}
 	return in.durableSeq.Load()
 }
+
+// savedTrim returns a seq up to which the instrument's records stay trimmed after a crash.
+func (in *instrument) savedTrim() uint64 {
+	if v := in.quiet.Load(); v != nil {
+		return max(v.trimmed(), in.durableTrim.Load())
+	}
+	return in.durableTrim.Load()
+}

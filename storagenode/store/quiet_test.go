@@ -20,7 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 )
 
-func noError(t *testing.T, errs ...error) {
+func noError(t testing.TB, errs ...error) {
 	t.Helper()
 	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)

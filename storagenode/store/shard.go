@@ -53,7 +53,10 @@ type Shard struct {
 	quietMu      sync.Mutex
 	quietWritten sharddir.ListedFile
 
-	work work
+	work    work
+	indexer indexer
+	trims   trimCache
+	catalog atomic.Pointer[catalogMarks]
 }
 
 // ownedSet is the list of the shard's instruments. It never changes once it is
@@ -154,6 +157,7 @@ func (s *Shard) Interrupt() { s.work.interrupt() }
 // first. Readers may keep using what they hold, but no other method may be called.
 func (s *Shard) Close() error {
 	s.work.stop()
+	s.indexer.close()
 	for _, in := range s.owned.Load().sorted {
 		in.wake()
 	}

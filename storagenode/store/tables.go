@@ -38,9 +38,8 @@ type table struct {
 	repairErr    error
 	repairFailed time.Time
 
-	ids     atomic.Pointer[sstable.IDRanges] // nil until the table is first opened
-	touched atomic.Bool                      // read since the cache's clock hand last passed
-	slot    int                              // in cache.opened; guarded by cache.mu
+	touched atomic.Bool // read since the cache's clock hand last passed
+	slot    int         // in cache.opened; guarded by cache.mu
 }
 
 func (c *tableCache) newTable(dir string, sym record.Symbol, meta sharddir.Table) *table {
@@ -70,17 +69,8 @@ func (t *table) openLocked() error {
 		return err
 	}
 	t.open = open
-	ids := open.Info().IDs
-	t.ids.Store(&ids)
 	t.cache.admit(t)
 	return nil
-}
-
-// mayHold reports whether the table may hold records with id; false is certain. The
-// check is cheap and rules out most tables, because ids rise with time.
-func (t *table) mayHold(id record.ID) bool {
-	ids := t.ids.Load()
-	return ids == nil || ids.Has(id)
 }
 
 func (t *table) unpin() {

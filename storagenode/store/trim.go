@@ -179,6 +179,7 @@ func (s *Shard) Trim(index uint64, trims []StreamTrim) error {
 		return err
 	}
 	defer s.noteApplied(index) // only after all trims are applied: a flush may run meanwhile
+	defer s.trims.changing()()
 	var first error
 	for i := range trims {
 		in, err := s.findToWrite(index, trims[i].Instrument)

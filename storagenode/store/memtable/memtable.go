@@ -1,5 +1,5 @@
 // Package memtable holds an instrument's records that are in no sorted table yet. Batches collect in an open part,
-// which is then closed into a run with a Bloom filter. A large batch stays packed, and each of its parts is a run.
+// which is then closed into a run. A large batch stays packed, and each of its parts is a run.
 //
 // Errors of reads wrap record.ErrCorrupt and mean that a packed batch has changed in memory.
 package memtable
@@ -36,9 +36,9 @@ func ParsePacked(packed []byte) (record.Batch, error) {
 type Memtable struct {
 	runs        []*Run
 	open        [][]record.Record // batches that are in no run yet
+	openEnds    []uint32          // see Run.ends
 	openRecords int
 	bytes       int64
-	chains      *chains // nil only without batches
 }
 
 // Bytes returns the size of the batches, counted unpacked. It is 0 only if there are none.
@@ -46,9 +46,6 @@ func (m *Memtable) Bytes() int64 { return m.bytes }
 
 // With returns m followed by b, whose memory it keeps.
 func (m Memtable) With(b *record.Batch) Memtable {
-	if m.chains == nil {
-		m.chains = new(chains)
-	}
 	m.bytes += int64(b.Size()) + batchOverhead
 	if b.Packed() {
 		m = m.Sealed()
@@ -60,7 +57,9 @@ func (m Memtable) With(b *record.Batch) Memtable {
 		return m
 	}
 	m.open = append(m.open, b.Records) // the spare capacity is invisible to earlier versions
-	if m.openRecords += len(b.Records); m.openRecords >= RunRecords {
+	m.openRecords += len(b.Records)
+	m.openEnds = append(m.openEnds, uint32(m.openRecords))
+	if m.openRecords >= RunRecords {
 		return m.Sealed()
 	}
 	return m
@@ -69,8 +68,8 @@ func (m Memtable) With(b *record.Batch) Memtable {
 // Sealed returns m with its open batches closed into a run.
 func (m Memtable) Sealed() Memtable {
 	if len(m.open) > 0 {
-		m.runs = append(m.runs, &Run{first: m.open[0][0].Seq, last: lastSeqOf(m.open[len(m.open)-1]), batches: m.open})
-		m.open, m.openRecords = nil, 0
+		m.runs = append(m.runs, &Run{first: m.open[0][0].Seq, last: lastSeqOf(m.open[len(m.open)-1]), batches: m.open, ends: m.openEnds})
+		m.open, m.openEnds, m.openRecords = nil, nil, 0
 	}
 	return m
 }
@@ -82,7 +81,6 @@ func (m Memtable) After(last uint64) Memtable {
 		m.bytes -= r.bytes()
 	}
 	m.runs = slices.Clone(m.runs[done:]) // a copy, so that the dropped runs can be freed
-	m.chains = new(chains)
 	return m
 }
 
@@ -100,7 +98,9 @@ func (m *Memtable) RunOf(seq uint64) *Run {
 }
 
 // OpenBatchOf returns the open batch that holds seq. There must be one.
-func (m *Memtable) OpenBatchOf(seq uint64) []record.Record { return batchOf(m.open, seq) }
+func (m *Memtable) OpenBatchOf(seq uint64) []record.Record {
+	return batchAt(m.open, m.openEnds, seq-m.open[0][0].Seq)
+}
 
 // A Visitor takes consecutive records, which are valid only during the call. packed is their bytes in a packed batch,
 // see record.Repack, or nil.
@@ -117,35 +117,6 @@ func (m *Memtable) Each(last uint64, yield Visitor) error {
 	return eachBatch(m.open, yield)
 }
 
-// Search is like Each for all records that carry id.
-func (m *Memtable) Search(id record.ID, yield func([]record.Record) error) error {
-	return m.SearchFrom(id, 0, yield)
-}
-
-// SearchFrom is Search without the runs and batches that end before a sequence number.
-func (m *Memtable) SearchFrom(id record.ID, seq uint64, yield func([]record.Record) error) error {
-	search := func(rs []record.Record, _ []byte) error {
-		if lastSeqOf(rs) < seq {
-			return nil
-		}
-		_, err := sstable.Select(rs, id, yield)
-		return err
-	}
-	for _, r := range m.runs {
-		if r.last < seq {
-			continue
-		}
-		x, err := r.indexed()
-		if err == nil && x.has(id) {
-			err = r.each(r.first, search)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return eachBatch(m.open, search)
-}
-
 func eachBatch(batches [][]record.Record, yield Visitor) error {
 	for _, rs := range batches {
 		if err := yield(rs, nil); err != nil {
@@ -155,8 +126,10 @@ func eachBatch(batches [][]record.Record, yield Visitor) error {
 	return nil
 }
 
-func batchOf(batches [][]record.Record, seq uint64) []record.Record {
-	return batches[sort.Search(len(batches), func(i int) bool { return lastSeqOf(batches[i]) >= seq })]
+// batchAt returns the batch that has the record at an offset. It touches no other batch, each of which would be a cache miss.
+func batchAt(batches [][]record.Record, ends []uint32, offset uint64) []record.Record {
+	i, _ := slices.BinarySearch(ends, uint32(offset+1))
+	return batches[i]
 }
 
 func lastSeqOf(rs []record.Record) uint64 { return rs[len(rs)-1].Seq }

@@ -13,8 +13,9 @@ import (
 type Run struct {
 	first, last uint64
 	batches     [][]record.Record
+	ends        []uint32 // for each batch, the records up to its end
 	packed      *record.Batch
-	index       atomic.Pointer[runIndex]
+	times       atomic.Pointer[[2]int64] // nil until the first call of Times
 }
 
 // bytes returns the run's share of Memtable.Bytes.
@@ -31,11 +32,20 @@ func (r *Run) Last() uint64 { return r.last }
 
 // Times returns the minimum and the maximum time of the run's records, in Unix nanoseconds.
 func (r *Run) Times() (lo, hi int64, err error) {
-	x, err := r.indexed()
-	if err != nil {
-		return 0, 0, err
+	if known := r.times.Load(); known != nil {
+		return known[0], known[1], nil
 	}
-	return x.minTime, x.maxTime, nil
+	lo, hi = math.MaxInt64, math.MinInt64
+	err = r.each(r.first, func(rs []record.Record, _ []byte) error {
+		for i := range rs {
+			lo, hi = min(lo, rs[i].Time), max(hi, rs[i].Time)
+		}
+		return nil
+	})
+	if err == nil {
+		r.times.Store(&[2]int64{lo, hi})
+	}
+	return lo, hi, err
 }
 
 // each yields the run's records. It cuts packed ones into pages, counted from sequence number origin.
@@ -84,7 +94,7 @@ func (c *Cursor) Reaches(seq uint64) bool { return c.run != nil && seq <= c.run.
 func (c *Cursor) At(seq uint64) ([]record.Record, error) {
 	r := c.run
 	if r.packed == nil {
-		return batchOf(r.batches, seq), nil
+		return batchAt(r.batches, r.ends, seq-r.first), nil
 	}
 	for {
 		rs, err := c.reader.Next()
@@ -102,7 +112,7 @@ func (c *Cursor) Around(seq uint64) ([]record.Record, error) {
 	const few = 8
 	r := c.run
 	if r.packed == nil {
-		return batchOf(r.batches, seq), nil
+		return batchAt(r.batches, r.ends, seq-r.first), nil
 	}
 	for next := r.first; ; {
 		rs, _, err := c.reader.Take(int(seq + few - next))
@@ -122,69 +132,4 @@ func (c *Cursor) Close() {
 		c.reader.Close()
 	}
 	*c = Cursor{}
-}
-
-// runIndex is built when a run is first searched. A run that is flushed before that
-// costs nothing.
-type runIndex struct {
-	ranges           [record.AccountID]idRange // by record.IDKind − 1
-	ids              *sstable.Bloom
-	minTime, maxTime int64
-}
-
-// idRange is the smallest and the largest id of one kind. If there are none, it
-// contains nothing.
-type idRange struct{ min, max uint64 }
-
-// has reports whether the run may hold id; false is certain. Ids rise with time, so
-// most ids that are searched for are below the range of a run in memory. Checking the
-// range first saves the cache misses of the Bloom filter.
-func (x *runIndex) has(id record.ID) bool {
-	r := &x.ranges[id.Kind-1]
-	return id.Value >= r.min && id.Value <= r.max && x.ids.Has(id)
-}
-
-func (x *runIndex) add(id record.ID) {
-	r := &x.ranges[id.Kind-1]
-	r.min, r.max = min(r.min, id.Value), max(r.max, id.Value)
-	x.ids.Add(id)
-}
-
-func (r *Run) indexed() (*runIndex, error) {
-	if x := r.index.Load(); x != nil {
-		return x, nil
-	}
-	x, err := r.makeIndex()
-	if err != nil {
-		return nil, err
-	}
-	r.index.CompareAndSwap(nil, x) // concurrent callers build the same index
-	return x, nil
-}
-
-func (r *Run) makeIndex() (*runIndex, error) {
-	var ids [record.MaxIDs]record.ID
-	n := 0
-	err := r.each(r.first, func(rs []record.Record, _ []byte) error {
-		for i := range rs {
-			n += rs[i].IDs(&ids)
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	x := &runIndex{ids: sstable.NewBloom(n), minTime: math.MaxInt64, maxTime: math.MinInt64}
-	for i := range x.ranges {
-		x.ranges[i].min = math.MaxUint64
-	}
-	return x, r.each(r.first, func(rs []record.Record, _ []byte) error {
-		for i := range rs {
-			x.minTime, x.maxTime = min(x.minTime, rs[i].Time), max(x.maxTime, rs[i].Time)
-			for _, id := range ids[:rs[i].IDs(&ids)] {
-				x.add(id)
-			}
-		}
-		return nil
-	})
 }
