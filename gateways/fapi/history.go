@@ -4,86 +4,83 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
 	"github.com/countinghouse/countinghouse/gateways/fapi/span"
-	"github.com/countinghouse/countinghouse/gateways/internal/search"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/finding"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
-
-// gaps holds what searches have learned in one era of the feed.
-type gaps struct {
-	mu    sync.Mutex
-	era   context.Context // guarded by mu, like known
-	known *search.Gaps
-}
-
-func (g *gaps) of(era context.Context) *search.Gaps {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.era != era {
-		g.era, g.known = era, new(search.Gaps)
-	}
-	return g.known
-}
-
-// history opens a stream for the searches of one call.
-func (s *Server) history(ctx context.Context, name string) (*search.Stream, error) {
-	if s.options.Storage == nil {
-		return nil, errNoStorage
-	}
-	return search.Open(ctx, s.options.Storage, name, s.gaps.of(s.feed().Era()))
-}
 
 // explained tells a client what to do about a search that was too long.
 func explained(err error) error {
-	if errors.Is(err, search.ErrTooMany) {
+	if errors.Is(err, errTooMany) {
 		return errcode.Fail(errcode.Invalid, "%v: narrow the call with startTime and endTime, or ask the lake", err)
 	}
 	return err
 }
 
-// part is the records of a stream that a call searches.
+// part is the events of a stream that a call searches.
 type part struct {
-	*search.Stream
-	name        string
-	filter      search.Filter
-	first, last uint64 // seqs, inclusive
-	newest      bool   // the call wants the newest records, not the oldest
-	anchored    bool   // the shard has a record at or before the id with which the call begins
+	*stream
+	sought       finding.Sought
+	id           uint64
+	since, until int64  // see storagepb.FindQuery
+	after        uint64 // a global sequence number
+	newest       bool   // the call wants the newest events, not the oldest
+	anchored     bool   // the shard has a record at or before the id with which the call begins
 }
 
-// partOf returns the records of an account in the time of a call.
-func (s *Server) partOf(r *request, name string, p *span.Trades, kind search.Kind) (_ *part, err error) {
-	out := &part{name: name, filter: search.Filter{Account: p.Account, Kind: kind}, last: search.End, newest: !p.BeginsFirst}
-	if out.Stream, err = s.history(r, name); err != nil {
-		return nil, err
-	}
-	if out.first, err = out.At(r, p.From); err != nil || r.Values["endTime"] == "" {
-		return out, err
-	}
-	out.last, err = out.At(r, p.To+1)
-	out.last--
-	return out, err
+// partOf returns the events of an account in the time of a call.
+func (s *Server) partOf(name string, p *span.Trades, sought finding.Sought) (*part, error) {
+	from, err := s.history(name)
+	return &part{stream: from, sought: sought, id: p.Account, since: p.From, until: p.To + 1, newest: !p.BeginsFirst}, err
 }
 
-// seek leaves out the records before the first one with an id of at least least. id returns 0 for a record without one.
-func (p *part) seek(ctx context.Context, least int64, id func(*record.Record) uint64) error {
+// seek leaves out the events before the first one with an id of at least least. The ids must rise. idOf returns 0 for a record
+// without one.
+func (p *part) seek(ctx context.Context, least int64, idOf func(*record.Record) uint64) error {
 	if least == 0 {
 		return nil
 	}
-	seq, err := p.Seek(ctx, p.filter, func(r *record.Record) (bool, bool) {
-		hasID := id(r) != 0
-		if hasID && id(r) <= uint64(least) {
-			p.anchored = true
+	// first returns the position and id of the first event that a query finds, or zeros.
+	first := func(q *storagepb.FindQuery) (globalSeq, id uint64, err error) {
+		q.Limit = 1
+		err = p.records(ctx, q, func(r *record.Record) error {
+			if idOf(r) == 0 {
+				return nil
+			}
+			globalSeq, id = r.GlobalSeq, idOf(r)
+			p.anchored = p.anchored || id <= uint64(least)
+			return client.ErrEnough
+		})
+		return globalSeq, id, err
+	}
+	q := p.query(p.sought, p.id)
+	q.OldestFirst = false
+	// Invariant: no event up to p.after has reached the id, and all after high have.
+	high, id, err := first(q)
+	if id < uint64(least) {
+		p.after = high
+	}
+	for p.after < high && err == nil {
+		middle := p.after + (high-p.after)/2
+		q = p.query(p.sought, p.id)
+		q.After, q.Before = middle, high+1
+		var globalSeq uint64
+		switch globalSeq, id, err = first(q); {
+		case id == uint64(least):
+			p.after, high = globalSeq-1, globalSeq-1
+		case id != 0 && id < uint64(least):
+			p.after = globalSeq
+		default:
+			high = middle
 		}
-		return id(r) >= uint64(least), hasID
-	})
-	p.first = max(p.first, seq)
+	}
 	return err
 }
 
@@ -101,7 +98,7 @@ func (s *Server) checkKept(ctx context.Context, p *part, call *span.Trades, foun
 	switch {
 	case isFull, p.anchored:
 		return nil
-	case p.newest && p.filter.Order == 0:
+	case p.newest && p.sought != finding.Order:
 		return s.checkKeptFrom(ctx, p, s.defaultFrom(call))
 	}
 	return s.checkKeptFrom(ctx, p, call.From)
@@ -109,10 +106,12 @@ func (s *Server) checkKept(ctx context.Context, p *part, call *span.Trades, foun
 
 // checkKeptFrom returns an error if some of the records from a time on may have been trimmed.
 func (s *Server) checkKeptFrom(ctx context.Context, p *part, from int64) error {
-	return unlessKept(search.KeptFrom(ctx, s.options.Storage, p.name, p.filter, from))
+	q := p.query(p.sought, p.id)
+	q.Since = from
+	return unlessKept(s.options.Storage.KeptFrom(ctx, q))
 }
 
-// unlessKept returns the error for a result of search.KeptFrom, or nil if all records are kept.
+// unlessKept returns the error for a result of client.Client.KeptFrom, or nil if all records are kept.
 func unlessKept(kept int64, err error) error {
 	switch {
 	case err != nil:
@@ -128,15 +127,13 @@ func tooOld(kept int64) error {
 	return errcode.Fail(errcode.Invalid, "startTime: give %d or later: the lake has the earlier records", (kept+999_999)/1e6)
 }
 
-// collect returns up to limit results, oldest first. It hands the wanted records to results in batches, each oldest first,
-// until there are enough: a record may turn out to have no result.
-func collect[T any](ctx context.Context, p *part, limit int, wanted func(*record.Record) bool, results func([]record.Record) ([]T, error)) ([]T, error) {
+// collect returns up to limit results, oldest first. It hands the records of the wanted events to results in batches, each
+// oldest first, until there are enough: a record may turn out to have no result.
+func collect[T any](ctx context.Context, p *part, limit int, wanted func(client.Event) bool, results func([]record.Record) ([]T, error)) ([]T, error) {
 	var found []T
 	var batch []record.Record
-	dropped, walk := 0, p.Forward
-	if p.newest {
-		walk = p.Backward
-	}
+	dropped, q := 0, p.query(p.sought, p.id)
+	q.Since, q.Until, q.After, q.OldestFirst, q.Limit = p.since, p.until, p.after, !p.newest, uint32(min(limit, finding.LimitMax))
 	flush := func() error {
 		if p.newest {
 			slices.Reverse(batch)
@@ -148,17 +145,17 @@ func collect[T any](ctx context.Context, p *part, limit int, wanted func(*record
 		found, dropped, batch = append(found, more...), dropped+max(0, len(batch)-len(more)), nil
 		return err
 	}
-	err := walk(ctx, p.filter, p.first, p.last, func(r *record.Record) error {
-		if !wanted(r) {
+	err := p.walk(ctx, q, func(e client.Event) error {
+		if !wanted(e) {
 			return nil
 		}
-		if batch = append(batch, *r); len(batch) < limit-len(found)+dropped {
+		if batch = append(batch, e.Records[0]); len(batch) < limit-len(found)+dropped {
 			return nil
 		}
 		if err := flush(); err != nil || len(found) < limit {
 			return err
 		}
-		return search.ErrEnough
+		return client.ErrEnough
 	})
 	if err == nil && len(batch) > 0 {
 		err = flush()
@@ -167,23 +164,6 @@ func collect[T any](ctx context.Context, p *part, limit int, wanted func(*record
 		slices.Reverse(found)
 	}
 	return found, err
-}
-
-// sequelRecords is how many of an account's records sequel reads for each order or trade.
-const sequelRecords = 8
-
-// sequel yields an account's records from a seq on, to learn what became of n orders or trades. It reports whether it
-// has reached the end. For an old page it does not, and a search by id for each of them costs less.
-func sequel(ctx context.Context, from *search.Stream, account, first uint64, n int, yield func(*record.Record)) (whole bool, err error) {
-	left := sequelRecords * (n + 1)
-	err = from.Forward(ctx, search.Filter{Account: account}, first, search.End, func(r *record.Record) error {
-		yield(r)
-		if left--; left == 0 {
-			return search.ErrEnough
-		}
-		return nil
-	})
-	return left > 0, err
 }
 
 // searchesMax bounds the searches by id that a call runs at once.

@@ -2,6 +2,7 @@ package fapi
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,9 +13,11 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fapi/span"
 	"github.com/countinghouse/countinghouse/gateways/internal/earned"
 	"github.com/countinghouse/countinghouse/gateways/internal/former"
-	"github.com/countinghouse/countinghouse/gateways/internal/search"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/finding"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // The types of income that exist here.
@@ -116,13 +119,13 @@ func (s *Server) flows(r *request, p *span.Trades, only, kind string, rows int) 
 			return nil, err
 		}
 	}
-	add := func(name string, wanted func(*record.Record) bool, flowsOf func(*search.Stream, []record.Record) ([]flow, error)) error {
-		own, err := s.partOf(r, name, p, search.Money)
+	add := func(name string, wanted func(client.Event) bool, flowsOf func(*stream, []record.Record) ([]flow, error)) error {
+		own, err := s.partOf(name, p, finding.Money)
 		if err != nil {
 			return err
 		}
 		more, err := collect(r, own, rows, wanted, func(rs []record.Record) ([]flow, error) {
-			some, err := flowsOf(own.Stream, rs)
+			some, err := flowsOf(own.stream, rs)
 			return slices.DeleteFunc(some, func(f flow) bool { return kind != "" && f.Type != kind || f.Time > p.To/1e6 }), err
 		})
 		found = append(found, more...)
@@ -136,13 +139,13 @@ func (s *Server) flows(r *request, p *span.Trades, only, kind string, rows int) 
 	}
 	hasMoves := only == "" && (cash || kind == "")
 	if hasMoves {
-		moves := func(r *record.Record) bool { return cashReasons[r.Type] != "" }
-		err = add(record.AccountStream, moves, func(_ *search.Stream, rs []record.Record) ([]flow, error) { return cashFlows(a, all, rs), nil })
+		moves := func(e client.Event) bool { return cashReasons[e.Records[0].Type] != "" }
+		err = add(record.AccountStream, moves, func(_ *stream, rs []record.Record) ([]flow, error) { return cashFlows(a, all, rs), nil })
 	}
 	for i := 0; i < len(traded) && err == nil; i++ {
-		earns := func(r *record.Record) bool { return cashReasons[r.Type] == "" }
-		err = add(traded[i].Name, earns, func(from *search.Stream, rs []record.Record) ([]flow, error) {
-			entries, err := earnings(r, from, traded[i], p.Account, rs[0].Seq, rs[len(rs)-1].Seq)
+		earns := func(e client.Event) bool { return cashReasons[e.Records[0].Type] == "" }
+		err = add(traded[i].Name, earns, func(from *stream, rs []record.Record) ([]flow, error) {
+			entries, err := earnings(r, from, traded[i], p.Account, &rs[0].Header, &rs[len(rs)-1].Header)
 			return tradingFlows(traded[i], entries), err
 		})
 	}
@@ -153,20 +156,29 @@ func (s *Server) flows(r *request, p *span.Trades, only, kind string, rows int) 
 	if !p.BeginsFirst && len(found) == rows {
 		needed = max(needed, found[0].Time*1e6)
 	}
-	own := search.Filter{Account: p.Account}
 	var movesKept, tradesKept int64
 	var movesErr, tradesErr error
 	if hasMoves {
-		movesKept, movesErr = search.KeptFrom(r, s.options.Storage, record.AccountStream, own, needed)
+		movesKept, movesErr = s.options.Storage.KeptFrom(r, &storagepb.FindQuery{Sought: finding.Money, Id: p.Account, Instrument: record.AccountStream, Since: needed})
 	}
-	switch {
-	case cash:
-	case only != "":
-		tradesKept, tradesErr = search.KeptFrom(r, s.options.Storage, only, own, needed)
-	default: // traded lacks the instruments in which all of the account's records were trimmed
-		tradesKept, tradesErr = search.KeptEverywhereFrom(r, s.options.Storage, p.Account, needed)
+	if !cash {
+		tradesKept, tradesErr = s.tradesKeptFrom(r, p.Account, only, needed)
 	}
 	return found, unlessKept(max(movesKept, tradesKept), cmp.Or(movesErr, tradesErr))
+}
+
+// tradesKeptFrom is client.Client.KeptFrom for an account's trades. Without a name it covers all instruments, also those in which
+// all of the account's records were trimmed.
+func (s *Server) tradesKeptFrom(ctx context.Context, account uint64, name string, from int64) (int64, error) {
+	q := &storagepb.FindQuery{Sought: finding.Fills, Id: account, Since: from}
+	if name != "" {
+		symbol, err := record.InstrumentSymbol(name)
+		if err != nil {
+			return 0, err
+		}
+		q.Instrument = symbol.String()
+	}
+	return s.options.Storage.KeptFrom(ctx, q)
 }
 
 // visitedMax bounds the instruments that are searched because the account has records there.

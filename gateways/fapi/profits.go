@@ -6,8 +6,9 @@ import (
 	"sort"
 
 	"github.com/countinghouse/countinghouse/gateways/internal/earned"
-	"github.com/countinghouse/countinghouse/gateways/internal/search"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/finding"
 )
 
 func bookOf(in *instrument, account uint64) *earned.Book {
@@ -17,34 +18,36 @@ func bookOf(in *instrument, account uint64) *earned.Book {
 // isTotals reports whether a record has an account's running totals. It is the account's last one in a transaction.
 func isTotals(r *record.Record) bool { return r.Type == record.TypeAccountUpdate }
 
-// earnings reads an account's trades and settlements in an instrument from its shard: from the seq first up to the totals
-// that complete the seq last.
-func earnings(ctx context.Context, from *search.Stream, in *instrument, account, first, last uint64) (found []earned.Entry, err error) {
-	own, start, hasTotals := search.Filter{Account: account, Kind: search.Money}, uint64(0), false
-	err = from.Backward(ctx, own, 1, first-1, func(r *record.Record) error {
-		start, hasTotals = r.Seq, isTotals(r)
+// earnings reads an account's trades and settlements in an instrument from its shard: from the record first up to the totals
+// that complete the record last.
+func earnings(ctx context.Context, from *stream, in *instrument, account uint64, first, last *record.Header) (found []earned.Entry, err error) {
+	start, hasTotals := first.GlobalSeq, false
+	earlier := from.query(finding.Money, account)
+	earlier.Before, earlier.OldestFirst, earlier.Limit = first.GlobalSeq, false, 2
+	err = from.records(ctx, earlier, func(r *record.Record) error {
+		start, hasTotals = r.GlobalSeq, isTotals(r)
 		if hasTotals {
-			return search.ErrEnough
+			return client.ErrEnough
 		}
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	if start == 0 {
-		start = first
-	}
 	b := bookOf(in, account)
-	if !hasTotals && from.Trimmed() == nil { // the account begins here
+	if !hasTotals && !from.mayLack.Load() { // the account begins here
 		b.Before = new(earned.Totals)
 	}
-	err = from.Forward(ctx, own, start, search.End, func(r *record.Record) error {
-		if found = append(found, b.Take(r)...); r.Seq >= last && isTotals(r) {
-			return search.ErrEnough
+	later := from.query(finding.Money, account)
+	later.After = start - 1
+	err = from.records(ctx, later, func(r *record.Record) error {
+		found = append(found, b.Take(r)...)
+		if r.Seq >= last.Seq && isTotals(r) {
+			return client.ErrEnough
 		}
 		return nil
 	})
-	return slices.DeleteFunc(found, func(e earned.Entry) bool { return e.Seq < first || e.Seq > last }), err
+	return slices.DeleteFunc(found, func(e earned.Entry) bool { return e.Seq < first.Seq || e.Seq > last.Seq }), err
 }
 
 // recentEarnings is earnings for the journal's recent records. Entries that need older ones are not Known.
@@ -84,11 +87,11 @@ func (s *Server) profits(ctx context.Context, account uint64, in *instrument, tr
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.finalWait)
 	defer cancel()
-	from, err := s.history(ctx, in.Name)
+	from, err := s.history(in.Name)
 	if err != nil {
 		return nil, err
 	}
-	entries, err := earnings(ctx, from, in, account, open[0].Seq, open[len(open)-1].Seq)
+	entries, err := earnings(ctx, from, in, account, &open[0].Header, &open[len(open)-1].Header)
 	note(entries)
 	return found, err
 }

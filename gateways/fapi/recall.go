@@ -8,9 +8,10 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/internal/orders"
-	"github.com/countinghouse/countinghouse/gateways/internal/search"
 	"github.com/countinghouse/countinghouse/gateways/names"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/finding"
 )
 
 // The exchange's list of live orders has neither times nor fill prices. They are read from the records, once for each order.
@@ -46,21 +47,24 @@ func (s *Server) whenListed(ctx context.Context, o *state) (*state, error) {
 	if recent, _ := s.feed().Recent(symbol); orders.Among(recent, o.ID, o.listed+1, apply) {
 		return was, nil
 	}
-	from, err := s.history(ctx, o.In.Name)
+	from, err := s.history(o.In.Name)
 	if err != nil {
 		return nil, err
 	}
-	err = from.Forward(ctx, search.Filter{Order: o.ID}, 1, o.listed, func(r *record.Record) error {
+	err = from.records(ctx, from.query(finding.Order, o.ID), func(r *record.Record) error {
+		if r.Seq > o.listed {
+			return client.ErrEnough
+		}
 		apply(r)
 		return nil
 	})
 	isWhole := was.created != 0 && was.Filled == o.Filled-o.Priced
 	switch {
-	case errors.Is(err, search.ErrTooMany): // it was amended that often
+	case errors.Is(err, errTooMany): // it was amended that often
 		was.Last = 0
 	case err != nil:
 		return nil, err
-	case !isWhole && from.Trimmed() == nil:
+	case !isWhole && !from.mayLack.Load():
 		return nil, errors.New("the shard lacks some")
 	}
 	return was, nil

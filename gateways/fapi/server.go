@@ -56,7 +56,6 @@ type Server struct {
 	listed  *listed.List
 	topics  topics
 	traders traders
-	gaps    gaps
 
 	feed        func() *final.Feed // needs Storage, like digests
 	digests     func() *tape.Digests

@@ -2,16 +2,16 @@ package fapi
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
 	"github.com/countinghouse/countinghouse/gateways/fapi/prices"
 	"github.com/countinghouse/countinghouse/gateways/fapi/span"
-	"github.com/countinghouse/countinghouse/gateways/internal/search"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/finding"
 )
 
 // fromTape searches an instrument's recent trades. It reports whether the result is complete, and since when the tape
@@ -139,24 +139,27 @@ func (s *Server) userTrades(r *request) (any, error) {
 
 // fromShard looks for an account's trades in the shard.
 func (s *Server) fromShard(r *request, in *instrument, p *span.Trades) error {
-	own, err := s.partOf(r, in.Name, p, search.Money)
+	own, err := s.partOf(in.Name, p, finding.Fills)
 	if err != nil {
 		return err
 	}
 	if p.Order != 0 {
-		own.filter = search.Filter{Order: uint64(p.Order)}
+		own.sought, own.id = finding.Order, uint64(p.Order)
 	}
 	if err := own.seek(r, p.First, tradeID); err != nil {
 		return err
 	}
-	wanted := func(r *record.Record) bool { return r.Type == record.TypeTradeExecuted && p.Has(r.TradeExecuted()) }
-	found, err := collect(r, own, int(p.Limit), wanted, func(trades []record.Record) ([]record.TradeExecuted, error) {
-		return standing(r, own.Stream, p.Account, trades)
+	stands := func(e client.Event) bool {
+		r := &e.Records[0]
+		return r.Type == record.TypeTradeExecuted && !e.HasBust && p.Has(r.TradeExecuted())
+	}
+	found, err := collect(r, own, int(p.Limit), stands, func(rs []record.Record) (trades []record.TradeExecuted, _ error) {
+		for i := range rs {
+			trades = append(trades, *rs[i].TradeExecuted())
+		}
+		return trades, nil
 	})
-	switch {
-	case errors.Is(err, search.ErrTooMany): // the next search skips the orders that this one has passed
-		return notRead(err)
-	case err != nil:
+	if err != nil {
 		return err
 	}
 	p.Found = found
@@ -169,34 +172,6 @@ func tradeID(r *record.Record) uint64 {
 		return 0
 	}
 	return r.TradeExecuted().TradeID
-}
-
-// standing returns those of an account's trades that were not busted.
-func standing(ctx context.Context, from *search.Stream, account uint64, trades []record.Record) (out []record.TradeExecuted, err error) {
-	busted, index := make([]bool, len(trades)), make(map[uint64]int, len(trades))
-	for i := range trades {
-		index[tradeID(&trades[i])] = i
-	}
-	note := func(r *record.Record) {
-		if i, wanted := index[r.TradeExecuted().TradeID]; wanted && r.Type == record.TypeTradeBusted {
-			busted[i] = true
-		}
-	}
-	whole, err := sequel(ctx, from, account, trades[0].Seq, len(trades), note)
-	if !whole && err == nil {
-		err = searchEach(ctx, len(trades), func(ctx context.Context, i int) error {
-			return from.Forward(ctx, search.Filter{Trade: tradeID(&trades[i])}, trades[i].Seq+1, search.End, func(r *record.Record) error {
-				note(r)
-				return nil
-			})
-		})
-	}
-	for i := range trades {
-		if !busted[i] {
-			out = append(out, *trades[i].TradeExecuted())
-		}
-	}
-	return out, err
 }
 
 // ownTrade formats a trade for one of its two accounts.

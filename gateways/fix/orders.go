@@ -23,10 +23,11 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
 	"github.com/countinghouse/countinghouse/gateways/fix/terms"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
-	"github.com/countinghouse/countinghouse/gateways/internal/search"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/record/clientid"
+	"github.com/countinghouse/countinghouse/storagenode/finding"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // kinds are the messages that clients may send, by MsgType.
@@ -647,10 +648,10 @@ func (r *request) notStored(id uint64) error {
 	if err != nil {
 		return err
 	}
-	switch mayLack, err := search.MayLack(r, r.trader.server.options.Storage, in.Name, search.Filter{Order: id}); {
+	switch kept, err := r.keptFrom(in, &storagepb.FindQuery{Sought: finding.Order, Id: id}); {
 	case err != nil:
 		return unsure("the order's shard does not answer: ask for its status later")
-	case mayLack:
+	case kept != 0:
 		return errOrderTrimmed
 	}
 	return unknownOrder(tags.OrderID, "OrderID", r.Get(tags.OrderID))

@@ -13,9 +13,10 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
 	"github.com/countinghouse/countinghouse/gateways/fix/terms"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
-	"github.com/countinghouse/countinghouse/gateways/internal/search"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/finding"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 const (
@@ -73,12 +74,22 @@ func (r *request) checkKept(account uint64, in *instrument, from time.Time) erro
 	if from.Unix() > 0 {
 		nanos = from.UnixNano()
 	}
-	kept, err := search.KeptFrom(r, r.trader.server.options.Storage, in.Name, search.Filter{Account: account}, nanos)
+	kept, err := r.keptFrom(in, &storagepb.FindQuery{Sought: finding.Fills, Id: account, Since: nanos})
 	if kept == 0 {
 		return err
 	}
 	earliest := session.Time(time.Unix(0, kept))
 	return &faults.Fault{Tag: tags.TransactTime, Text: "TransactTime (60): give " + earliest + " or later: the lake has the earlier trades"}
+}
+
+// keptFrom is client.Client.KeptFrom in one instrument.
+func (r *request) keptFrom(in *instrument, q *storagepb.FindQuery) (int64, error) {
+	symbol, err := record.InstrumentSymbol(in.Name)
+	if err != nil {
+		return 0, err
+	}
+	q.Instrument = symbol.String()
+	return r.trader.server.options.Storage.KeptFrom(r, q)
 }
 
 func (r *request) tradesHead() wire.Body {

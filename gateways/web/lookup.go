@@ -104,7 +104,7 @@ func (s *Server) maySee(ctx context.Context, account uint64) error {
 }
 
 func searchFailed(err error) error {
-	if errors.Is(err, rpcerr.ErrTrimmed) || errors.Is(err, watch.ErrTooMany) {
+	if errors.Is(err, rpcerr.ErrTrimmed) {
 		return status.Errorf(codes.NotFound, "order: %v", err)
 	}
 	return status.Errorf(codes.Unavailable, "the shard does not answer: %v", err)

@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/countinghouse/countinghouse/gateways/internal/search"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/names"
 	"github.com/countinghouse/countinghouse/record"
@@ -127,7 +126,11 @@ func step(r *record.Record, id uint64, t *terms, market bool) (Step, bool) {
 	if market {
 		limit = func(int64) string { return "market" }
 	}
-	s := Step{Time: r.Time, Seq: r.Seq, account: search.RequestOf(r).Account}
+	s := Step{Time: r.Time, Seq: r.Seq}
+	switch r.Type {
+	case record.TypeOrderInsert, record.TypeOrderTriggered, record.TypeOrderAmend, record.TypeOrderCancel:
+		s.account = r.OrderInsert().Account // at the same offset in all of them
+	}
 	switch r.Type {
 	case record.TypeOrderInsert:
 		o := r.OrderInsert()
