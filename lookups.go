@@ -168,3 +168,44 @@ func (l *Lookups) ask(ctx context.Context, lookup feed.Lookup, q Lookup) (Page, 
 	}
 	return page, nil
 }
+
+// OrderLookup says which orders to find. Set Account, perhaps with Open or ClientOrderID, or set ID alone. Each id is its digits or a text.
+type OrderLookup struct {
+	Account       string
+	Open          bool // only the open and the waiting ones
+	ClientOrderID string
+	ID            string
+
+	// These are as in Lookup. An order has the time of its entry.
+	Instrument   string
+	Since, Until time.Time
+	Limit        int
+	Before       string
+	OnlyClusters []string
+}
+
+// OrderPage is Page for the states of orders.
+type OrderPage struct {
+	Orders   []OrderState
+	Next     string `json:",omitempty"`
+	Omission string `json:",omitempty"`
+}
+
+// OrderStates says how orders stand, the newest first. An id may repeat, so it can find several.
+func (l *Lookups) OrderStates(ctx context.Context, q OrderLookup) (OrderPage, error) {
+	in, err := l.lookUp(ctx, feed.Question{Lookup: feed.OrderStates, Order: q.ID, ClientOrder: q.ClientOrderID, Open: q.Open}, Lookup{
+		Text: q.Account, Instrument: q.Instrument, Since: q.Since, Until: q.Until, Limit: q.Limit, Before: q.Before, OnlyClusters: q.OnlyClusters,
+	})
+	if err != nil {
+		return OrderPage{}, err
+	}
+	d := new(decimalReader)
+	page := OrderPage{Orders: make([]OrderState, len(in.Orders)), Next: in.Next, Omission: in.Omission}
+	for i, o := range in.Orders {
+		page.Orders[i] = d.orderState(o)
+	}
+	if d.err != nil {
+		return OrderPage{}, d.err
+	}
+	return page, nil
+}

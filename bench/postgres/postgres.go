@@ -31,12 +31,13 @@ const (
 )
 
 var (
-	newest = fmt.Sprintf("order by time desc limit %d", pageFills)
+	newest      = fmt.Sprintf("order by time desc limit %d", pageFills)
+	marketQuery = fmt.Sprintf("select %s from trades where instrument = $1 order by time desc limit %d", columns, pageTrades)
 	// With "or", PostgreSQL would read all fills of the account.
 	fillsQuery = fmt.Sprintf("(select %[1]s from trades where maker_account = $1 %[2]s) union all (select %[1]s from trades where taker_account = $1 %[2]s) %[2]s", columns, newest)
 )
 
-// postgres is a PostgreSQL server with one table, and its client.
+// postgres is a PostgreSQL server with a venue's tables, and its client.
 type postgres struct{ server }
 
 func startPostgres(ctx context.Context, dir string) (*postgres, error) {
@@ -116,7 +117,7 @@ func makeHome(dir string) (*syscall.Credential, error) {
 
 // index adds what lookups and queries need.
 func (p *postgres) index(ctx context.Context) error {
-	for _, indexed := range []string{"time", "maker_order_id", "taker_order_id", "maker_account, time", "taker_account, time"} {
+	for _, indexed := range []string{"time", "maker_order_id", "taker_order_id", "maker_account, time", "taker_account, time", "instrument, time"} {
 		if _, err := p.pool.Exec(ctx, "create index on trades ("+indexed+")"); err != nil {
 			return err
 		}
@@ -153,16 +154,20 @@ func (p *postgres) store(ctx context.Context, trades []timed) error {
 }
 
 func (p *postgres) lastFills(ctx context.Context, account string) ([]string, error) {
-	return p.find(ctx, fillsQuery, account)
+	return p.find(ctx, fillsQuery, account, idColumn)
 }
 
 // trade needs no instrument, because the id is the key.
 func (p *postgres) trade(ctx context.Context, id, _ string) ([]string, error) {
-	return p.find(ctx, "select "+columns+" from trades where trade_id = $1", id)
+	return p.find(ctx, "select "+columns+" from trades where trade_id = $1", id, idColumn)
+}
+
+func (p *postgres) newestTrades(ctx context.Context, instrument string) ([]string, error) {
+	return p.find(ctx, marketQuery, instrument, idColumn)
 }
 
 // find makes a string of each value, as the client of up does.
-func (p *postgres) find(ctx context.Context, query, argument string) ([]string, error) {
+func (p *postgres) find(ctx context.Context, query, argument string, keyColumn int) ([]string, error) {
 	rows, err := p.pool.Query(ctx, query, pgx.QueryResultFormats{pgx.TextFormatCode}, argument)
 	if err != nil {
 		return nil, err
@@ -172,7 +177,7 @@ func (p *postgres) find(ctx context.Context, query, argument string) ([]string, 
 		for i, value := range row.RawValues() {
 			values[i] = string(value)
 		}
-		return values[idColumn], nil
+		return values[keyColumn], nil
 	})
 }
 

@@ -17,9 +17,6 @@ import (
 type system interface {
 	// store returns once the trades are durable.
 	store(ctx context.Context, trades []timed) error
-	// lastFills and trade return the ids of the trades that they find. The instrument may be empty.
-	lastFills(ctx context.Context, account string) ([]string, error)
-	trade(ctx context.Context, id, instrument string) ([]string, error)
 	// query returns the rows as text.
 	query(ctx context.Context, text string) ([]string, error)
 	// settle waits until the work in the background is done.
@@ -32,6 +29,8 @@ type contest struct {
 	dir    string
 	length time.Duration // of a timed run
 	trades int           // that are stored before lookups and queries
+
+	instruments []string
 }
 
 // Suite returns the suite "postgres".
@@ -45,17 +44,23 @@ func run(ctx context.Context, b *measure.Bench) error {
 		return err
 	}
 	defer remove()
-	c := &contest{Bench: b, dir: dir, length: 3 * time.Second, trades: 2_000_000}
+	c := &contest{Bench: b, dir: dir, length: 3 * time.Second, trades: 2_000_000, instruments: instrumentNames(100)}
 	if b.Quick {
 		c.length, c.trades = 50*time.Millisecond, 10_000
 	}
 	if err := c.withBoth(ctx, "writes", c.writes); err != nil {
 		return err
 	}
-	if !c.wantsReads() {
+	if c.wantsAny(readNames()) {
+		if err := c.withBoth(ctx, "reads", c.reads); err != nil {
+			return err
+		}
+	}
+	if !c.wantsAny(namesOf(c.marketLookups(nil))) {
 		return nil
 	}
-	return c.withBoth(ctx, "reads", c.reads)
+	c.instruments = instrumentNames(manyInstruments)
+	return c.withBoth(ctx, "markets", c.manyMarkets)
 }
 
 // withBoth runs some cases on new servers.
@@ -65,7 +70,7 @@ func (c *contest) withBoth(ctx context.Context, name string, cases func(context.
 		return fmt.Errorf("start PostgreSQL: %w", err)
 	}
 	defer theirs.stop()
-	ours, err := startUp(ctx, filepath.Join(c.dir, name+"-up"))
+	ours, err := startUp(ctx, filepath.Join(c.dir, name+"-up"), c.instruments)
 	if err != nil {
 		return fmt.Errorf("start up: %w", err)
 	}

@@ -14,28 +14,31 @@ import (
 
 	"github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/bench/child"
+	"github.com/countinghouse/countinghouse/bench/results"
 	"github.com/countinghouse/countinghouse/bench/spot"
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/sidecarpb"
 )
 
-// up is "countinghouse up", and a client of it over gRPC.
+// up is "countinghouse up", and its clients.
 type up struct {
 	server
 	conn     *grpc.ClientConn
+	lookups  *countinghouse.Lookups
+	web      web
 	sequence atomic.Uint64
 }
 
-func startUp(ctx context.Context, dir string) (*up, error) {
+func startUp(ctx context.Context, dir string, instruments []string) (*up, error) {
 	u := new(up)
-	if err := u.start(ctx, dir); err != nil {
+	if err := u.start(ctx, dir, instruments); err != nil {
 		u.stop()
 		return nil, err
 	}
 	return u, nil
 }
 
-func (u *up) start(ctx context.Context, dir string) error {
+func (u *up) start(ctx context.Context, dir string, instruments []string) error {
 	free, err := u.ports.Free(3)
 	if err != nil {
 		return err
@@ -57,6 +60,10 @@ func (u *up) start(ctx context.Context, dir string) error {
 	if u.conn, err = grpc.NewClient(free[0], grpc.WithTransportCredentials(insecure.NewCredentials())); err != nil {
 		return err
 	}
+	if u.lookups, err = countinghouse.OpenLookups(countinghouse.LookupOptions{Servers: free[:1]}); err != nil {
+		return err
+	}
+	u.web = newWeb(free[1])
 	request := new(sidecarpb.ListRequest)
 	for _, name := range instruments {
 		request.Listings = append(request.Listings, &sidecarpb.Listing{Instrument: name, Tick: spot.Tick, Base: "AAA", Quote: "USD", Lot: "0.0001"})
@@ -69,17 +76,29 @@ func (u *up) stop() {
 	if u.conn != nil {
 		u.conn.Close()
 	}
+	if u.lookups != nil {
+		u.lookups.Close()
+		u.web.client.CloseIdleConnections()
+	}
 	u.server.stop()
 }
 
 func (u *up) store(ctx context.Context, trades []timed) error {
-	request := &sidecarpb.PublishRequest{Durable: true, Transactions: make([]*sidecarpb.Transaction, len(trades))}
-	after := u.sequence.Add(uint64(len(trades))) - uint64(len(trades))
+	all := make([]*sidecarpb.Transaction, len(trades))
 	for i := range trades {
-		request.Transactions[i] = spot.Transaction(after+uint64(i)+1, &trades[i].Trade)
-		request.Transactions[i].Time = trades[i].at.UnixNano()
+		all[i] = spot.Transaction(0, &trades[i].Trade)
+		all[i].Time = trades[i].at.UnixNano()
 	}
-	_, err := sidecarpb.NewSidecarClient(u.conn).Publish(ctx, request)
+	return u.publish(ctx, all)
+}
+
+// publish numbers some transactions, and waits until they are durable.
+func (u *up) publish(ctx context.Context, all []*sidecarpb.Transaction) error {
+	after := u.sequence.Add(uint64(len(all))) - uint64(len(all))
+	for i, t := range all {
+		t.Sequence = after + uint64(i) + 1
+	}
+	_, err := sidecarpb.NewSidecarClient(u.conn).Publish(ctx, &sidecarpb.PublishRequest{Durable: true, Transactions: all})
 	return err
 }
 
@@ -104,19 +123,14 @@ func (j joined) settle(ctx context.Context) error {
 	return j.up.settle(ctx)
 }
 
-func (u *up) lastFills(ctx context.Context, account string) ([]string, error) {
-	return idsIn(feedpb.NewLookupsClient(u.conn).Fills(ctx, &feedpb.FillsRequest{AccountText: account, Limit: pageFills}))
+// way is one of the ways to ask up.
+type way struct {
+	system string
+	finder
 }
 
-func (u *up) trade(ctx context.Context, id, instrument string) ([]string, error) {
-	return idsIn(feedpb.NewLookupsClient(u.conn).Trades(ctx, &feedpb.TradesRequest{TradeText: id, Instrument: instrument}))
-}
-
-func idsIn(page *feedpb.Page, err error) (ids []string, _ error) {
-	for _, found := range page.GetFound() {
-		ids = append(ids, found.Event.GetTrade().GetTradeText())
-	}
-	return ids, err
+func (u *up) ways() []way {
+	return []way{{results.Up, goClient{u.lookups}}, {results.UpByStub, stub{feedpb.NewLookupsClient(u.conn)}}, {results.UpByHTTP, u.web}}
 }
 
 func (u *up) settle(ctx context.Context) error {

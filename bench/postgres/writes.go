@@ -13,12 +13,13 @@ import (
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
 
-var instruments = func() (all [100]string) {
+func instrumentNames(n int) []string {
+	all := make([]string, n)
 	for i := range all {
 		all[i] = fmt.Sprintf("C%02d-USD", i)
 	}
 	return all
-}()
+}
 
 // timed is a trade with its time.
 type timed struct {
@@ -26,10 +27,10 @@ type timed struct {
 	at time.Time
 }
 
-func newTrades(random *rand.Rand, n int) []timed {
+func (c *contest) newTrades(random *rand.Rand, n int) []timed {
 	trades, now := make([]timed, n), time.Now()
 	for i := range trades {
-		trades[i] = timed{spot.Trade(random, instruments[random.IntN(len(instruments))]), now}
+		trades[i] = timed{spot.Trade(random, c.instrument(random)), now}
 	}
 	return trades
 }
@@ -47,14 +48,17 @@ func (c *contest) writes(ctx context.Context, ours *up, theirs *postgres) error 
 		ours           system
 	}{{results.OneAtATime, 1, 1, ours}, {results.ManyCallers, 64, 1, ours}, {results.OneWriter, 64, 1, joined{ours, writer}}, {results.InBatches, 1, 1000, ours}} {
 		err := c.compare(ctx, measure.Case{Name: w.name, Unit: "/s"}, w.ours, theirs, func(ctx context.Context, s system) (measure.Sample, error) {
-			calls, err := c.repeat(w.callers, func(random *rand.Rand) error { return s.store(ctx, newTrades(random, w.batch)) })
+			calls, err := c.repeat(w.callers, func(random *rand.Rand) error { return s.store(ctx, c.newTrades(random, w.batch)) })
 			return measure.Sample{Value: calls * float64(w.batch)}, err
 		})
 		if err != nil {
 			return err
 		}
 	}
-	return nil
+	return c.cost(ctx, results.StoringCost, ours, func(ctx context.Context) (float64, error) {
+		calls, err := c.repeat(1, func(random *rand.Rand) error { return ours.store(ctx, c.newTrades(random, loadBatch)) })
+		return calls * loadBatch, err
+	})
 }
 
 // While the lookups run, a writer stores steadyBatch trades every steadyEvery.
@@ -67,7 +71,7 @@ func (c *contest) writeSteadily(ctx context.Context, s system) (*measure.Histogr
 		if !sleep.For(ctx, due-time.Since(began)) {
 			return nil, ctx.Err()
 		}
-		trades, called := newTrades(random, steadyBatch), time.Now()
+		trades, called := c.newTrades(random, steadyBatch), time.Now()
 		if err := s.store(ctx, trades); err != nil {
 			return nil, err
 		}

@@ -22,6 +22,9 @@ var accounts = func() (all [2000]string) {
 // Account returns one of the accounts.
 func Account(random *rand.Rand) string { return accounts[random.IntN(len(accounts))] }
 
+// Accounts returns all of them.
+func Accounts() []string { return accounts[:] }
+
 // Trade returns a trade with UUIDs for itself and both orders, named accounts, and both fees in a token.
 func Trade(random *rand.Rand, instrument string) countinghouse.Trade {
 	fee := func() countinghouse.Decimal {
@@ -30,13 +33,13 @@ func Trade(random *rand.Rand, instrument string) countinghouse.Trade {
 	return countinghouse.Trade{
 		Instrument: instrument, TakerSide: countinghouse.Buy,
 		Price: countinghouse.Decimal{Units: 6_000_000 + random.Int64N(1000), Scale: 2}, Volume: 1 + random.Int64N(9000),
-		IDText: uuid(random), MakerOrderText: uuid(random), TakerOrderText: uuid(random), MakerAccountText: Account(random), TakerAccountText: Account(random),
+		IDText: UUID(random), MakerOrderText: UUID(random), TakerOrderText: UUID(random), MakerAccountText: Account(random), TakerAccountText: Account(random),
 		MakerFee: fee(), MakerFeeAsset: "TOK", TakerFee: fee(), TakerFeeAsset: "TOK",
 	}
 }
 
-// uuid avoids package fmt, whose time would count as the client's.
-func uuid(random *rand.Rand) string {
+// UUID returns a random one. It avoids package fmt, whose time would count as the client's.
+func UUID(random *rand.Rand) string {
 	const form, digits = "xxxxxxxx-xxxx-4xxx-axxx-xxxxxxxxxxxx", "0123456789abcdef"
 	text, bits := [len(form)]byte([]byte(form)), [2]uint64{random.Uint64(), random.Uint64()}
 	for i := range text {

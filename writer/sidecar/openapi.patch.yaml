@@ -57,27 +57,53 @@ paths:
   /v1/fills:
     get:
       parameters:
-        account: {description: Give this or accountText., schema: {pattern: '^[0-9]+$'}}
+        account: {description: A number or a text. Give this or accountText., schema: {minLength: 1}}
         accountText: {schema: {minLength: 1}}
         instrument: {description: Leave it out for all instruments., schema: {minLength: 1}}
         limit: {description: 0 or none for 50., schema: {minimum: 0, maximum: 1000}}
         before: {description: The next of the previous page.}
+        since: {description: 'Only from this time on: one as in RFC 3339, a date in UTC, or Unix nanoseconds.', schema: {minLength: 1}}
+        until: {description: Only before this time., schema: {minLength: 1}}
   /v1/trades:
     get:
       parameters:
-        tradeId: {description: Give this or tradeText., schema: {pattern: '^[0-9]+$'}}
+        tradeId: {description: A number or a text. Give this or tradeText. With neither it finds the trades of the instrument., schema: {minLength: 1}}
         tradeText: {schema: {minLength: 1}}
         instrument: {description: Leave it out for all instruments., schema: {minLength: 1}}
         limit: {description: 0 or none for 50., schema: {minimum: 0, maximum: 1000}}
         before: {description: The next of the previous page.}
+        since: {description: 'Only from this time on: one as in RFC 3339, a date in UTC, or Unix nanoseconds.', schema: {minLength: 1}}
+        until: {description: Only before this time., schema: {minLength: 1}}
   /v1/order-events:
     get:
       parameters:
-        orderId: {description: Give this or orderText., schema: {pattern: '^[0-9]+$'}}
+        orderId: {description: A number or a text. Give this or orderText., schema: {minLength: 1}}
         orderText: {schema: {minLength: 1}}
         instrument: {description: Leave it out for all instruments., schema: {minLength: 1}}
         limit: {description: 0 or none for 50., schema: {minimum: 0, maximum: 1000}}
         before: {description: The next of the previous page.}
+        since: {description: 'Only from this time on: one as in RFC 3339, a date in UTC, or Unix nanoseconds.', schema: {minLength: 1}}
+        until: {description: Only before this time., schema: {minLength: 1}}
+  /v1/transfers:
+    get:
+      parameters:
+        account: {description: A number or a text. Give this or accountText., schema: {minLength: 1}}
+        accountText: {schema: {minLength: 1}}
+        limit: {description: 0 or none for 50., schema: {minimum: 0, maximum: 1000}}
+        before: {description: The next of the previous page.}
+        since: {description: 'Only from this time on: one as in RFC 3339, a date in UTC, or Unix nanoseconds.', schema: {minLength: 1}}
+        until: {description: Only before this time., schema: {minLength: 1}}
+  /v1/order-states:
+    get:
+      parameters:
+        account: {description: A number or a text. Give this or orderId., schema: {minLength: 1}}
+        orderId: {description: A number or a text., schema: {minLength: 1}}
+        clientOrderId: {description: A number or a text. It needs account., schema: {minLength: 1}}
+        instrument: {description: Leave it out for all instruments., schema: {minLength: 1}}
+        limit: {description: 0 or none for 50., schema: {minimum: 0, maximum: 1000}}
+        before: {description: The next of the previous page.}
+        since: {description: 'Only from this time on: one as in RFC 3339, a date in UTC, or Unix nanoseconds.', schema: {minLength: 1}}
+        until: {description: Only before this time., schema: {minLength: 1}}
   /v1/holdings:
     get:
       parameters:
