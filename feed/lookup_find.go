@@ -178,7 +178,7 @@ func (s Source) laterBust(ctx context.Context, t lakeTrade) ([]record.Record, er
 	trade := t.records[0].TradeExecuted()
 	query := &storagepb.FindQuery{Sought: finding.Trades, Id: trade.TradeID, Instrument: trade.Instrument.String(), After: t.through, Limit: 2}
 	if trade.TradeID == 0 {
-		query.Sought, query.Id = storagepb.Sought(11), trade.GlobalSeq
+		query.Sought, query.Id = finding.Busts, trade.GlobalSeq
 	}
 	found, err := s.askShards(ctx, query)
 	if err != nil {

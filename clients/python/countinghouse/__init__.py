@@ -45,7 +45,7 @@ from ._events import (
     Withdrawal,
 )
 from ._feed import Feed, Transaction, follow
-from ._lookups import Found, Horizon, Lookups, Page
+from ._lookups import Found, Horizon, Lookups, OrderPage, Page
 from ._present import Depth, DepthLevel, HeldBalance, HeldPosition, Holdings, OrderState, OrderStatus, Present
 from ._sidecar import Backup, Status
 from ._values import AssetBalance, CancelReason, Id, Kind, Offset, Phase, Role, Side, TimeInForce, Trading, Trigger, text_id
@@ -55,8 +55,8 @@ __all__ = [
     "AccountOpened", "AccountUpdate", "Act", "Adjustment", "Amend", "AssetBalance", "Backup", "Balance", "BufferFull", "Bust",
     "Cancel", "CancelReason", "Conflict", "Countdown", "Delisting", "Denied", "Deposit", "Depth", "DepthLevel", "Error",
     "Event", "Feed", "Fenced", "Found", "HeldBalance", "HeldPosition", "Holdings", "Hole", "Horizon", "Id", "InDoubt", "Kind",
-    "Listing", "Lookups", "NotCompared", "Offset", "Order", "OrderState", "OrderStatus", "Other", "Page", "Phase",
-    "PositionError", "Present", "Refused", "Rejection", "Restriction", "Rewritten", "Role", "Settlement", "Side", "Status",
-    "TimeInForce", "Trade", "Trading", "TradingState", "Transaction", "Trigger", "Triggered", "Trimmed", "Unavailable",
-    "Unsupported", "WentBack", "Withdrawal", "Writer", "follow", "text_id",
+    "Listing", "Lookups", "NotCompared", "Offset", "Order", "OrderPage", "OrderState", "OrderStatus", "Other", "Page",
+    "Phase", "PositionError", "Present", "Refused", "Rejection", "Restriction", "Rewritten", "Role", "Settlement", "Side",
+    "Status", "TimeInForce", "Trade", "Trading", "TradingState", "Transaction", "Trigger", "Triggered", "Trimmed",
+    "Unavailable", "Unsupported", "WentBack", "Withdrawal", "Writer", "follow", "text_id",
 ]  # fmt: skip

@@ -22,6 +22,8 @@ COMPARE_SECONDS = 3
 UNTIL_NOW_SECONDS = 60
 INCOMPLETE = "the feed is incomplete"  # begins the error of a common feed that has waited in vain for a cluster
 
+Moment = datetime | int | str | None
+
 
 @dataclass(frozen=True)
 class Transaction:
@@ -106,7 +108,7 @@ def follow(
     if timeout is None:
         timeout = UNTIL_NOW_SECONDS if until_now else math.inf
     hangup = Hangup()
-    return Feed(resume(Servers(address, key, tls_dir), query, start_of(after), progress, timeout, hangup), hangup)
+    return Feed(resume(Servers(address, key, tls_dir), query, moment("after", after), progress, timeout, hangup), hangup)
 
 
 def joined(name: str, values: Iterable[str]) -> str:
@@ -117,14 +119,15 @@ def joined(name: str, values: Iterable[str]) -> str:
     return ",".join(texts)
 
 
-def start_of(after: str | int | datetime | None) -> str:
-    if isinstance(after, datetime):
-        if after.utcoffset() is None:
-            raise ValueError(f"after: the time {after} has no zone")
-        return after.isoformat()
-    if after is None or isinstance(after, str):
-        return after or ""
-    return str(to_integer(after))
+def moment(name: str, given: Moment) -> str:
+    """Returns the value of a parameter that takes a time, a number or a text."""
+    if isinstance(given, datetime):
+        if given.utcoffset() is None:
+            raise ValueError(f"{name}: the time {given} has no zone")
+        return given.isoformat()
+    if given is None or isinstance(given, str):
+        return given or ""
+    return str(to_integer(given))
 
 
 def resume(servers: Servers, query: Mapping[str, object], after: str, progress: bool, timeout: float, hangup: Hangup) -> Stream:

@@ -1,4 +1,4 @@
-"""Finds fills, trades and the events of orders by an id."""
+"""Serves a venue's own pages."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
@@ -6,9 +6,9 @@ from typing import Any
 
 from ._errors import Unavailable
 from ._event import Event, read_event
-from ._feed import joined
+from ._feed import Moment, joined, moment
 from ._http import Addresses, Directory, Servers
-from ._present import Depth, Holdings, Present, read_depth, read_holdings, read_present
+from ._present import Depth, Holdings, OrderState, Present, read_depth, read_holdings, read_order_state, read_present
 from ._values import READERS, Id, Role, Side, to_integer
 
 ANSWER_SECONDS = 20  # a live server gives up before that
@@ -22,13 +22,13 @@ class Found:
     role: Role | None  # in a trade of an account or an order: which fields are theirs
     side: Side | None  # and whether they bought or sold
     bust: Event | None  # None if the trade stands
-    bust_is_doubtful: bool  # the bust may mean a trimmed trade with the same id; only SQL can tell
+    bust_is_doubtful: bool  # only a server of v0.8 sets it: the bust may mean a trimmed trade with the same id
     cluster: str  # in the common feed
 
 
 @dataclass(frozen=True)
 class Horizon:
-    """An answer is whole after this global sequence number and this time. SQL has the earlier events."""
+    """The answer of a server of v0.8 is whole after this global sequence number and this time."""
 
     global_seq: int
     time: int
@@ -42,8 +42,17 @@ class Page:
 
     found: list[Found]
     next: str  # pass it as before for the older events
-    trimmed: list[Horizon]  # set if the page may lack events that only the lake has
+    trimmed: list[Horizon]  # only a server of v0.8 sets it, whose page may lack events that only the lake has
     omission: str  # tells a person what else it may lack
+
+
+@dataclass(frozen=True)
+class OrderPage:
+    """Page for the states of orders, the newest entry first."""
+
+    orders: list[OrderState]
+    next: str
+    omission: str
 
 
 class Lookups:
@@ -51,27 +60,61 @@ class Lookups:
 
     An answer has all that was durable when the call began. A call asks each server at most once, and then raises Unavailable.
     Where the engine has given both a number and a text for an id, either finds it, or the text is refused.
-    limit goes up to 1,000.
+    A list has the newest first, from since on and before until. Those are times with a zone, or Unix nanoseconds.
+    Its limit goes up to 1,000.
     """
 
     def __init__(self, address: Addresses, *, key: str | None = None, tls_dir: Directory | None = None) -> None:
         self._servers = Servers(address, key, tls_dir)
 
     def fills(
-        self, account: Id, *, instrument: str = "", limit: int = 50, before: str = "", clusters: Iterable[str] = ()
-    ) -> Page:
+        self, account: Id, *, instrument: str = "", since: Moment = None, until: Moment = None,
+        limit: int = 50, before: str = "", clusters: Iterable[str] = (),
+    ) -> Page:  # fmt: skip
         """Finds the trades of an account. A trade with itself is found once for each side."""
-        return self._find("/v1/fills", keyed(account, "account", "accountText"), instrument, limit, before, clusters)
+        query = keyed(account, "account", "accountText") | narrowing(instrument, since, until, limit, clusters)
+        return read_page(self._list("/v1/fills", query, before))
 
-    def trades(self, id: Id, *, instrument: str = "", limit: int = 50, before: str = "", clusters: Iterable[str] = ()) -> Page:
-        """Finds the trades with an id, which may repeat."""
-        return self._find("/v1/trades", keyed(id, "tradeId", "tradeText"), instrument, limit, before, clusters)
+    def trades(
+        self, id: Id | None = None, *, instrument: str = "", since: Moment = None, until: Moment = None,
+        limit: int = 50, before: str = "", clusters: Iterable[str] = (),
+    ) -> Page:  # fmt: skip
+        """Finds the trades with an id, which may repeat. Without an id it finds those of the instrument."""
+        query = narrowing(instrument, since, until, limit, clusters)
+        if id is not None:
+            query |= keyed(id, "tradeId", "tradeText")
+        return read_page(self._list("/v1/trades", query, before))
 
     def order_events(
-        self, id: Id, *, instrument: str = "", limit: int = 50, before: str = "", clusters: Iterable[str] = ()
-    ) -> Page:
+        self, id: Id, *, instrument: str = "", since: Moment = None, until: Moment = None,
+        limit: int = 50, before: str = "", clusters: Iterable[str] = (),
+    ) -> Page:  # fmt: skip
         """Finds all events that name an order, including its trades and rejections."""
-        return self._find("/v1/order-events", keyed(id, "orderId", "orderText"), instrument, limit, before, clusters)
+        query = keyed(id, "orderId", "orderText") | narrowing(instrument, since, until, limit, clusters)
+        return read_page(self._list("/v1/order-events", query, before))
+
+    def transfers(
+        self, account: Id, *, since: Moment = None, until: Moment = None,
+        limit: int = 50, before: str = "", clusters: Iterable[str] = (),
+    ) -> Page:  # fmt: skip
+        """Finds the deposits, withdrawals and adjustments of an account."""
+        query = keyed(account, "account", "accountText") | narrowing("", since, until, limit, clusters)
+        return read_page(self._list("/v1/transfers", query, before))
+
+    def order_states(
+        self, account: Id | None = None, *, open: bool = False, client_order_id: Id | None = None, id: Id | None = None,
+        instrument: str = "", since: Moment = None, until: Moment = None,
+        limit: int = 50, before: str = "", clusters: Iterable[str] = (),
+    ) -> OrderPage:  # fmt: skip
+        """Says how orders stand. Give an account, perhaps with open or client_order_id, or give id alone."""
+        query = narrowing(instrument, since, until, limit, clusters)
+        for name, given in {"account": account, "clientOrderId": client_order_id, "orderId": id}.items():
+            if given is not None:
+                query |= keyed(given, name, name)
+        if open:
+            query["open"] = "true"
+        page = self._list("/v1/order-states", query, before)
+        return OrderPage([read_order_state(o) for o in page.get("orders", ())], page.get("next", ""), page.get("omission", ""))
 
     def holdings(self, account: Id, *, clusters: Iterable[str] = ()) -> Holdings:
         """Returns the balances and positions that were last stated for an account."""
@@ -98,16 +141,14 @@ class Lookups:
     def __exit__(self, *raised: object) -> None:
         self.close()
 
-    def _find(self, path: str, id: dict[str, object], instrument: str, limit: int, before: str, clusters: Iterable[str]) -> Page:
+    def _list(self, path: str, query: dict[str, object], before: str) -> dict[str, Any]:
         """Skips the pages that say nothing."""
-        options = {"instrument": instrument, "limit": limit, "clusters": joined("clusters", clusters)}
-        query = id | {name: value for name, value in options.items() if value}
         while True:
-            page = read_page(self._ask(path, query | {"before": before or ""}))
-            says_something = page.found or page.trimmed or page.omission
-            if says_something or not page.next:
+            page = self._ask(path, query | {"before": before or ""})
+            says_something = any(page.get(part) for part in ("found", "orders", "trimmed", "omission"))
+            if says_something or not page.get("next"):
                 return page
-            before = page.next
+            before = page["next"]
 
     def _ask(self, path: str, query: Mapping[str, object]) -> dict[str, Any]:
         failures = []
@@ -122,6 +163,11 @@ class Lookups:
 def selecting(clusters: Iterable[str]) -> dict[str, object]:
     names = joined("clusters", clusters)
     return {"clusters": names} if names else {}
+
+
+def narrowing(instrument: str, since: Moment, until: Moment, limit: int, clusters: Iterable[str]) -> dict[str, object]:
+    options = {"instrument": instrument, "since": moment("since", since), "until": moment("until", until), "limit": limit}
+    return {name: value for name, value in options.items() if value} | selecting(clusters)
 
 
 def keyed(id: Id, number_name: str, text_name: str) -> dict[str, object]:

@@ -76,6 +76,15 @@ def test_every_event_comes_back(site: Site) -> None:
         assert [found.event for found in lookups.trades(TRADE["id"], instrument="A").found] == [followed[7], followed[6]]
         assert [found.event.type for found in lookups.order_events(3).found] == ["amend", "order"]
         assert lookups.fills(ch.text_id("alice")).found == [fill]
+        assert [found.event for found in lookups.transfers(7).found] == [followed[14], followed[12]]
+        assert [found.event for found in lookups.trades(instrument="A").found] == [followed[6]]
+        long_ago = datetime(2001, 1, 1, tzinfo=timezone.utc)
+        assert (lookups.fills("alice", since=long_ago).found, lookups.fills("alice", until=long_ago).found) == ([fill], [])
+        [order] = lookups.order_states("alice").orders
+        assert (order.id, order.status, order.filled_quantity) == ("o-1", "cancelled", 3)
+        assert lookups.order_states(id="o-1").orders == lookups.order_states("alice", client_order_id="c-1").orders == [order]
+        assert lookups.order_states("alice", open=True).orders == []
+        assert [(o.status, o.remaining_volume) for o in lookups.order_states(id=3).orders] == [("open", 8)]
 
 
 def test_a_read_until_now_leaves_out_what_comes_later(site: Site, caplog: pytest.LogCaptureFixture) -> None:
