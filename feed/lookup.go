@@ -191,7 +191,7 @@ func lookupStatus(err error) error {
 	if refusal := asStatus(context.Background(), err); status.Code(refusal) != codes.Unavailable {
 		return refusal
 	}
-	return status.Error(codes.Unavailable, "a part of the records cannot be searched now: call again: "+err.Error())
+	return status.Error(codes.Unavailable, "a part of the records cannot be searched now: call again: "+status.Convert(err).Message())
 }
 
 // looking is one lookup in one cluster.

@@ -78,7 +78,7 @@ func inStream(stream string) func(tables.Hit) bool {
 }
 
 func (r *reading) describeAccounts(ctx context.Context) ([]record.Record, error) {
-	openings := []source{{table: tables.CashMovements, events: []string{"open"}}}
+	openings := []source{{table: tables.CashMovements, events: []string{"open", "sequence"}}}
 	first, err := r.first(ctx, openings, openingsMax)
 	if err != nil || len(first) == 0 {
 		return nil, err

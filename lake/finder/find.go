@@ -116,13 +116,13 @@ func (s *search) run(ctx context.Context) (*storagepb.Findings, error) {
 		}
 		if events.Len() > s.Limit {
 			s.floor = events.GlobalSeq(s.Limit)
-			events.Keep(s.floor)
+			events.DropFrom(s.Query, s.floor)
 		}
 		if s.floor == s.After {
 			break
 		}
 		if events.Len() == s.Limit || s.isLate() {
-			out.Floor = s.floor
+			events.EndEarly(s.Query, out, s.floor)
 			break
 		}
 		s.ceiling = s.floor + 1
@@ -194,7 +194,7 @@ func (s *search) keepNewest(rows int) {
 // bustsOf returns the last bust with the key of each trade; see finding.BustKey.
 func (s *search) bustsOf(ctx context.Context, events *finding.Events) (*storagepb.EventRecords, error) {
 	byID, byPosition, oldest := map[uint64]bool{}, map[uint64]bool{}, uint64(0)
-	for r := range events.All() {
+	for r := range events.InOrderOf(s.Query) {
 		switch id := r.TradeExecuted().TradeID; {
 		case !finding.IsTrade(r):
 		case id == 0:

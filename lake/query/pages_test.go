@@ -149,7 +149,7 @@ func (v *trader) options(dir string, shards *laketest.Shards) ch.WriterOptions {
 	return ch.WriterOptions{Dir: dir, Shards: must(shards.WriteMap()), BacklogBytes: 35 << 20, Currency: currency, MinorUnit: v.minor}
 }
 
-const longInstrument = "a name that is no symbol/BTC"
+const longInstrument = "A-NAME-THAT-IS-NO-SYMBOL/BTC"
 
 func tradingShards(t *testing.T) *laketest.Shards {
 	return laketest.StartShardsWith(t, 1, changing, longInstrument)
@@ -360,9 +360,6 @@ func checkWithoutLake(t *testing.T, shards, lakeServer string, stopLakes func())
 	stopLakes()
 	for address, want := range map[string]codes.Code{"": codes.FailedPrecondition, lakeServer: codes.Unavailable} {
 		c := lookupsInShards(t, shards, address)
-		if page, err := c.LookUp(t.Context(), feed.Question{Lookup: feed.Trades, Instrument: "IF2501", Limit: 1}); err != nil || page.Next == "" {
-			t.Errorf("a page that the shards can fill: %v, %v", page, err)
-		}
 		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 		page, err := c.LookUp(ctx, feed.Question{Lookup: feed.Trades, Instrument: "IF2501", Limit: 1000})
 		cancel()

@@ -155,10 +155,10 @@ paths:
             parameters:
                 - name: account
                   in: query
-                  description: Give this or accountText.
+                  description: A number or a text. Give this or accountText.
                   schema:
                     type: string
-                    pattern: '^[0-9]+$'
+                    minLength: 1
                 - name: accountText
                   in: query
                   schema:
@@ -192,13 +192,16 @@ paths:
                         type: string
                 - name: since
                   in: query
-                  description: Only events from this time on, and before until; 0 for no bound. A URL also takes a date, or a time such as 2026-01-02T15:04:05Z.
+                  description: 'Only from this time on: one as in RFC 3339, a date in UTC, or Unix nanoseconds.'
                   schema:
                     type: string
+                    minLength: 1
                 - name: until
                   in: query
                   schema:
                     type: string
+                    minLength: 1
+                  description: Only before this time.
             responses:
                 "200":
                     description: OK
@@ -284,8 +287,8 @@ paths:
                   in: query
                   schema:
                     type: string
-                    pattern: '^[0-9]+$'
-                  description: Give this or orderText.
+                    minLength: 1
+                  description: A number or a text. Give this or orderText.
                 - name: orderText
                   in: query
                   schema:
@@ -320,10 +323,14 @@ paths:
                   in: query
                   schema:
                     type: string
+                    minLength: 1
+                  description: 'Only from this time on: one as in RFC 3339, a date in UTC, or Unix nanoseconds.'
                 - name: until
                   in: query
                   schema:
                     type: string
+                    minLength: 1
+                  description: Only before this time.
             responses:
                 "200":
                     description: OK
@@ -348,23 +355,33 @@ paths:
                   in: query
                   schema:
                     type: string
+                    minLength: 1
+                  description: A number or a text. Give this or orderId.
                 - name: orderId
                   in: query
                   schema:
                     type: string
+                    minLength: 1
+                  description: A number or a text.
                 - name: instrument
                   in: query
                   schema:
                     type: string
+                    minLength: 1
+                  description: Leave it out for all instruments.
                 - name: limit
                   in: query
                   schema:
                     type: integer
                     format: uint32
+                    minimum: 0
+                    maximum: 1000
+                  description: 0 or none for 50.
                 - name: before
                   in: query
                   schema:
                     type: string
+                  description: The next of the previous page.
                 - name: clusters
                   in: query
                   schema:
@@ -375,14 +392,20 @@ paths:
                   in: query
                   schema:
                     type: string
+                    minLength: 1
+                  description: 'Only from this time on: one as in RFC 3339, a date in UTC, or Unix nanoseconds.'
                 - name: until
                   in: query
                   schema:
                     type: string
+                    minLength: 1
+                  description: Only before this time.
                 - name: clientOrderId
                   in: query
                   schema:
                     type: string
+                    minLength: 1
+                  description: A number or a text. It needs account.
                 - name: open
                   in: query
                   description: Only the open and the waiting orders.
@@ -506,8 +529,8 @@ paths:
                   in: query
                   schema:
                     type: string
-                    pattern: '^[0-9]+$'
-                  description: Give this or tradeText.
+                    minLength: 1
+                  description: A number or a text. Give this or tradeText. With neither it finds the trades of the instrument.
                 - name: tradeText
                   in: query
                   schema:
@@ -542,10 +565,14 @@ paths:
                   in: query
                   schema:
                     type: string
+                    minLength: 1
+                  description: 'Only from this time on: one as in RFC 3339, a date in UTC, or Unix nanoseconds.'
                 - name: until
                   in: query
                   schema:
                     type: string
+                    minLength: 1
+                  description: Only before this time.
             responses:
                 "200":
                     description: OK
@@ -570,19 +597,26 @@ paths:
                   in: query
                   schema:
                     type: string
+                    minLength: 1
+                  description: A number or a text. Give this or accountText.
                 - name: accountText
                   in: query
                   schema:
                     type: string
+                    minLength: 1
                 - name: limit
                   in: query
                   schema:
                     type: integer
                     format: uint32
+                    minimum: 0
+                    maximum: 1000
+                  description: 0 or none for 50.
                 - name: before
                   in: query
                   schema:
                     type: string
+                  description: The next of the previous page.
                 - name: clusters
                   in: query
                   schema:
@@ -593,10 +627,14 @@ paths:
                   in: query
                   schema:
                     type: string
+                    minLength: 1
+                  description: 'Only from this time on: one as in RFC 3339, a date in UTC, or Unix nanoseconds.'
                 - name: until
                   in: query
                   schema:
                     type: string
+                    minLength: 1
+                  description: Only before this time.
             responses:
                 "200":
                     description: OK
