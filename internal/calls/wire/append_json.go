@@ -5,12 +5,16 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 // JSONText adds a string in quotes.
 func JSONText(b []byte, text string) []byte {
 	const escaped, letters = "\"\\\b\f\n\r\t", `"\bfnrt`
 	b = append(b, '"')
+	if isPlainASCII(text) {
+		return append(append(b, text...), '"')
+	}
 	for _, c := range []byte(valid(text)) {
 		if c >= ' ' && c != '"' && c != '\\' {
 			b = append(b, c)
@@ -50,4 +54,14 @@ func JSONClose(b []byte, bracket byte) []byte {
 		b = b[:len(b)-1]
 	}
 	return append(b, bracket)
+}
+
+// isPlainASCII reports whether a text needs neither escapes nor a check of its encoding.
+func isPlainASCII(text string) bool {
+	for i := range len(text) {
+		if c := text[i]; c-' ' >= utf8.RuneSelf-' ' || c == '"' || c == '\\' {
+			return false
+		}
+	}
+	return true
 }

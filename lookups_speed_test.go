@@ -1,0 +1,84 @@
+//go:build linux
+
+package countinghouse_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"runtime"
+	"testing"
+
+	"google.golang.org/grpc"
+
+	"github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/feed"
+	"github.com/countinghouse/countinghouse/writer"
+)
+
+// BenchmarkLookups has the server and its 16 callers in one process, so that one profile shows both.
+func BenchmarkLookups(b *testing.B) {
+	const trades, accounts, instruments, callers = 200_000, 2000, 100, 16
+	check := func(err error) {
+		if err != nil {
+			b.Fatal(err)
+		}
+	}
+	id := func(kind string, n int) string { return fmt.Sprintf("%s0000000-0000-4000-a000-%012d", kind, n) }
+	account := func() string { return fmt.Sprintf("user-%06d", rand.N(accounts)) }
+	w, err := writer.Open(b.Context(), writer.Options{Dir: b.TempDir()})
+	check(err)
+	defer w.Close()
+	for n := 1; n <= trades; n++ {
+		fee := countinghouse.Decimal{Units: 1 + rand.Int64N(1e6), Scale: 8}
+		check(w.Publish(uint64(n), countinghouse.Trade{
+			Instrument: fmt.Sprint("C", rand.N(instruments)), Price: countinghouse.Decimal{Units: 6e6 + rand.Int64N(1000), Scale: 2}, Quantity: fee, TakerSide: countinghouse.Buy,
+			IDText: id("a", n), MakerOrderText: id("b", n), TakerOrderText: id("c", n), MakerAccountText: account(), TakerAccountText: account(),
+			MakerFee: fee, MakerFeeAsset: "TOK", TakerFee: fee, TakerFeeAsset: "TOK",
+		}))
+	}
+	check(w.WaitDurable(b.Context()))
+	server := feed.NewServer(feed.Source{Storage: writer.Inside(w).Recorder().Client()}, func(context.Context) (feed.Viewer, error) { return feed.Viewer{All: true}, nil })
+	server.ShareProcess()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	check(err)
+	calls := grpc.NewServer(grpc.NumStreamWorkers(callers))
+	server.Register(calls)
+	go calls.Serve(listener)
+	defer calls.Stop()
+	l, err := countinghouse.OpenLookups(countinghouse.LookupOptions{Servers: []string{listener.Addr().String()}})
+	check(err)
+	defer l.Close()
+	overHTTP := server.LookupRoutes()["GET /v1/fills"]
+	for name, ask := range map[string]func() (found bool){
+		"fills": func() bool {
+			page, _ := l.Fills(b.Context(), lookup{Text: account()})
+			return len(page.Found) == 50
+		},
+		"id": func() bool {
+			page, _ := l.Trades(b.Context(), lookup{Text: id("a", 1+rand.N(trades))})
+			return len(page.Found) == 1
+		},
+		"json": func() bool {
+			answer := &httptest.ResponseRecorder{}
+			overHTTP.ServeHTTP(answer, httptest.NewRequestWithContext(b.Context(), http.MethodGet, "/v1/fills?account="+account(), nil))
+			return answer.Code == http.StatusOK
+		},
+	} {
+		b.Run(name, func(b *testing.B) {
+			b.ReportAllocs()
+			b.SetParallelism(max(1, callers/runtime.GOMAXPROCS(0)))
+			b.RunParallel(func(each *testing.PB) {
+				for each.Next() {
+					if !ask() {
+						b.Error("a lookup has failed")
+						return
+					}
+				}
+			})
+		})
+	}
+}
