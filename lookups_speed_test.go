@@ -16,7 +16,7 @@ import (
 
 	"github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/feed"
-	"github.com/countinghouse/countinghouse/writer"
+	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // BenchmarkLookups has the server and its 16 callers in one process, so that one profile shows both.
@@ -29,7 +29,7 @@ func BenchmarkLookups(b *testing.B) {
 	}
 	id := func(kind string, n int) string { return fmt.Sprintf("%s0000000-0000-4000-a000-%012d", kind, n) }
 	account := func() string { return fmt.Sprintf("user-%06d", rand.N(accounts)) }
-	w, err := writer.Open(b.Context(), writer.Options{Dir: b.TempDir()})
+	w, err := countinghouse.OpenWriter(b.Context(), countinghouse.WriterOptions{Dir: b.TempDir()})
 	check(err)
 	defer w.Close()
 	for n := 1; n <= trades; n++ {
@@ -41,7 +41,12 @@ func BenchmarkLookups(b *testing.B) {
 		}))
 	}
 	check(w.WaitDurable(b.Context()))
-	server := feed.NewServer(feed.Source{Storage: writer.Inside(w).Recorder().Client()}, func(context.Context) (feed.Viewer, error) { return feed.Viewer{All: true}, nil })
+	shards, err := client.LoadMap(w.Shards())
+	check(err)
+	storage, err := client.New(shards, client.Options{})
+	check(err)
+	defer storage.Close()
+	server := feed.NewServer(feed.Source{Storage: storage}, func(context.Context) (feed.Viewer, error) { return feed.Viewer{All: true}, nil })
 	server.ShareProcess()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	check(err)

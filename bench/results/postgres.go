@@ -47,11 +47,11 @@ func writePostgres(b *strings.Builder, r *measure.Report) {
 			}
 		}
 	}
-	writeCosts(b, r)
+	writeGrowth(b, r)
 }
 
-// writeCosts shows how the processor time of up grows with its history.
-func writeCosts(b *strings.Builder, r *measure.Report) {
+// writeGrowth shows how the processor time of up grows with its history.
+func writeGrowth(b *strings.Builder, r *measure.Report) {
 	heading := "\n| Processor time of `up` | With a tenth of the trades | With all |\n|---|---|---|\n"
 	for i := range r.Points {
 		all := &r.Points[i]
