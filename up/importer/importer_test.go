@@ -42,6 +42,7 @@ func startSidecar(t *testing.T) string {
 	}()
 	var ready struct{ GRPC string }
 	must(0, json.NewDecoder(printed).Decode(&ready))
+	go io.Copy(io.Discard, printed) // the decoder may leave the line's end, for which the sidecar would wait
 	t.Cleanup(func() { <-ended })
 	return ready.GRPC
 }
