@@ -45,12 +45,18 @@ func readShown(t *testing.T, release, dir string) samples.Shown {
 
 func (c sqlClient) compareAny(name string, want samples.Table) {
 	c.t.Helper()
-	if strings.HasPrefix(name, "stored.") {
+	switch {
+	case name == "stored.cash_movements" && !slices.ContainsFunc(rowsOf(want), row.saysLabelsAreComplete):
+		c.compare(name+" where coalesce(participant, '') not like 'labels-%'", want) // today's writer adds a mark once it has read the events
+	case strings.HasPrefix(name, "stored."):
 		c.compare(name, want)
-	} else {
+	default:
 		c.comparePublic(name, want)
 	}
 }
+
+// saysLabelsAreComplete takes a row of stored.cash_movements; see catalog.Coverage.
+func (r row) saysLabelsAreComplete() bool { return strings.HasPrefix(r["participant"], "labels-") }
 
 // row has a row's values by column. It lacks those that are null.
 type row map[string]string
