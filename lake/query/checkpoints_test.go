@@ -3,16 +3,21 @@
 package query
 
 import (
+	"context"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
 	ch "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/exchange/core"
+	"github.com/countinghouse/countinghouse/feed"
 	"github.com/countinghouse/countinghouse/feed/present"
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
@@ -21,10 +26,11 @@ import (
 	"github.com/countinghouse/countinghouse/lake/presents"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/record/clientid"
+	"github.com/countinghouse/countinghouse/record/lineage"
 	shardhistory "github.com/countinghouse/countinghouse/recorder/history"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // folding compares three ways to the present: SQL over all records, SQL from a checkpoint, and the fold.
@@ -50,15 +56,19 @@ func newFolding(t *testing.T, shards *client.Client) *folding {
 
 // export leaves a checkpoint at the lake's end. Each keeper is a restart, which begins from the last checkpoint and reads the lake.
 func (f *folding) export() {
-	ctx := f.t.Context()
-	through := must(export.New(export.Config{Client: f.shards, Lake: f.lake}).Once(ctx))
-	batch := presents.Batch{History: must(f.lake.State(ctx)).History, After: through, Through: through}
-	must(0, presents.NewKeeper(f.lake, 1, slog.Default()).Take(ctx, batch))
-	if all := must(presents.List(ctx, f.lake)); len(all) == 0 || all[0].Through != through {
-		f.t.Fatalf("the lake ends at %d, and has the checkpoints %v", through, all)
-	}
+	through := must(export.New(export.Config{Client: f.shards, Lake: f.lake}).Once(f.t.Context()))
+	keepPresent(f.t, f.lake, presents.Batch{After: through, Through: through})
 	kept := &f.shortened.engine.listed[0].checkpoints
-	kept.listed, kept.last = time.Time{}, nil
+	kept.listed = time.Time{}
+}
+
+// keepPresent writes a checkpoint at the end of a batch.
+func keepPresent(t *testing.T, lake *warehouse.Lake, b presents.Batch) {
+	b.History = must(lake.State(t.Context())).History
+	must(0, presents.NewKeeper(lake, 1, noLog).Take(t.Context(), b))
+	if all := must(presents.List(t.Context(), lake)); len(all) == 0 || all[0].Through != b.Through {
+		t.Fatalf("the batch ends at %d, and the lake has the checkpoints %v", b.Through, all)
+	}
 }
 
 // lines returns the rows of a query, sorted.
@@ -97,30 +107,24 @@ func (f *folding) same(what string, got, want []string) {
 	}
 }
 
-// checkSQL compares SQL with itself, at some times.
-func (f *folding) checkSQL(instruments []string, times ...time.Time) {
+// checkSQL compares SQL with itself. Each call must use a checkpoint, and find something.
+func (f *folding) checkSQL(at time.Time, calls ...string) {
 	f.t.Helper()
-	for _, at := range times {
-		moment := quote(at.UTC().Format(time.RFC3339Nano))
-		calls := []string{"orders_at(%s)", "orders_at(%s, waiting := true)", "balances_at(%s)", "assets_at(%s)", "positions_at(%s)"}
-		for _, name := range instruments {
-			calls = append(calls, "book_at("+quote(name)+", %s)")
+	kept := &f.shortened.engine.listed[0].checkpoints
+	for _, call := range calls {
+		kept.last = nil
+		query := "from " + fmt.Sprintf(call, quote(at.UTC().Format(time.RFC3339Nano)))
+		want := f.lines(f.plain, query)
+		f.same(query, f.lines(f.shortened, query), want)
+		if kept.last == nil || len(want) == 0 {
+			f.t.Errorf("%s has %d rows, and has used a checkpoint: %v", query, len(want), kept.last != nil)
 		}
-		for _, call := range calls {
-			query := "from " + fmt.Sprintf(call, moment)
-			f.same(query, f.lines(f.shortened, query), f.lines(f.plain, query))
-		}
-	}
-	if f.shortened.engine.listed[0].checkpoints.last == nil {
-		f.t.Error("no statement has used a checkpoint")
-	}
-	const ofColumns = "select instrument, b.* from instruments, book_at(instrument) b"
-	f.same(ofColumns, f.lines(f.shortened, ofColumns), f.lines(f.plain, ofColumns))
-	const count = "select count(*) from orders_at($1::timestamptz)"
-	if got, want := one[int64](f.t, f.shortened, count, times[0]), one[int64](f.t, f.plain, count, times[0]); got != want {
-		f.t.Errorf("%s: %d, want %d", count, got, want)
 	}
 }
+
+const allOrders, restingOrders = "orders_at(%s, waiting := true)", "orders_at(%s)"
+
+var holdingCalls = []string{"balances_at(%s)", "assets_at(%s)", "positions_at(%s)"}
 
 // checkFold follows the journal, and compares the state and the state of its checkpoint with SQL.
 func (f *folding) checkFold(instruments []string) {
@@ -130,12 +134,19 @@ func (f *folding) checkFold(instruments []string) {
 	loaded.Index()
 	const ofOrders = `select instrument, order_id::text, account::text, side, price, remaining_quantity, kind, time_in_force, trigger_price, waits, global_seq, queue_seq, time
 		from orders_at(waiting := true)`
+	answers := map[string][]string{}
+	sql := func(query string) []string {
+		if answers[query] == nil {
+			answers[query] = f.lines(f.plain, query)
+		}
+		return answers[query]
+	}
 	for _, state := range []*present.State{f.state, loaded} {
 		orders, listed, balances, positions := linesOf(state)
-		f.same("the orders", orders, f.lines(f.plain, ofOrders))
-		f.same("the accounts' orders", listed, f.lines(f.plain, ofOrders))
-		f.same("the positions", positions, f.lines(f.plain, "select account::text, instrument, long, short, realised, fees from positions_at()"))
-		f.same("the balances", balances, f.lines(f.plain, fmt.Sprintf(`select account::text, %s, balance from balances_at() where balance <> 0
+		f.same("the orders", orders, sql(ofOrders))
+		f.same("the accounts' orders", listed, sql(ofOrders))
+		f.same("the positions", positions, sql("select account::text, instrument, long, short, realised, fees from positions_at()"))
+		f.same("the balances", balances, sql(fmt.Sprintf(`select account::text, %s, balance from balances_at() where balance <> 0
 			union all select account::text, asset, balance from assets_at() where asset <> %[1]s and balance <> 0`, quote(f.currency()))))
 		for _, name := range instruments {
 			depth := must(state.Depth(must(record.PublishedSymbol(name)), 5000))
@@ -147,7 +158,7 @@ func (f *folding) checkFold(instruments []string) {
 					levels = append(levels, lineOf(side, numberIn(l.Price), total.Add(total, both.number("hidden")), l.Orders))
 				}
 			}
-			f.same("the depth of "+name, levels, f.lines(f.plain, "select side, price, quantity, orders from book_at("+quote(name)+")"))
+			f.same("the depth of "+name, levels, sql("select side, price, quantity, orders from book_at("+quote(name)+")"))
 		}
 	}
 }
@@ -194,85 +205,133 @@ func linesOf(state *present.State) (orders, listed, balances, positions []string
 // The engine has stops, busts, late events, a late lot and a delisting, and reuses a few ids.
 func TestThePresentOfAnotherEngineIsThatOfSQL(t *testing.T) {
 	long.Scenario(t)
-	for seed, isStated := range []bool{false, true} {
-		t.Run(fmt.Sprint("stated=", isStated), func(t *testing.T) {
-			e := &engine{
-				Rand: rand.New(rand.NewPCG(uint64(seed), 114)), t: t, minor: ch.MustDecimal("0.01"), details: isStated, stated: isStated,
-				pairs: make(map[string]ch.Pair), clock: time.Date(2025, 3, 5, 12, 0, 0, 0, time.UTC),
-			}
-			e.w = must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20, Currency: currency, MinorUnit: e.minor}))
-			defer e.w.Close()
-			shards := must(client.New(must((&mapfile.File{Path: e.w.Shards()}).Read()), client.Options{}))
-			defer shards.Close()
-			e.list(ch.Pair{Instrument: "A", Tick: ch.MustDecimal("5"), Lot: ch.MustDecimal("0.5")})
-			e.list(ch.Pair{Instrument: changing, Tick: ch.MustDecimal("0.5")})
-			f := newFolding(t, shards)
-			for round := range 4 {
-				e.publish(120)
-				f.export()
-				atCheckpoint := e.clock
-				switch round {
-				case 1:
-					e.list(ch.Pair{Instrument: changing, Tick: ch.MustDecimal("0.2")})
-				case 2:
-					e.sequence++
-					must(0, e.w.PublishAt(e.sequence, e.clock, ch.Delisting{Instrument: "A"}))
-					e.list(e.pairs["A"])
-				}
-				e.publish(12)
-				f.checkSQL(e.names, e.clock.Add(time.Second), atCheckpoint.Add(-time.Minute))
-				f.checkFold(e.names)
-				if f.state.Sequence != e.sequence {
-					t.Errorf("the state is after transaction %d, want %d", f.state.Sequence, e.sequence)
-				}
-			}
-		})
+	e := &engine{
+		Rand: rand.New(rand.NewPCG(1, 114)), t: t, minor: ch.MustDecimal("0.01"), details: true,
+		pairs: make(map[string]ch.Pair), clock: time.Date(2025, 3, 5, 12, 0, 0, 0, time.UTC),
+	}
+	e.w = must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20, Currency: currency, MinorUnit: e.minor}))
+	defer e.w.Close()
+	shards := must(client.New(must((&mapfile.File{Path: e.w.Shards()}).Read()), client.Options{}))
+	defer shards.Close()
+	e.list(ch.Pair{Instrument: "A", Tick: ch.MustDecimal("5"), Lot: ch.MustDecimal("0.5")})
+	e.list(ch.Pair{Instrument: changing, Tick: ch.MustDecimal("0.5")})
+	f, book := newFolding(t, shards), "book_at('"+changing+"', %s)"
+	check := func(calls ...string) {
+		t.Helper()
+		f.checkSQL(e.clock, calls...)
+		f.checkFold(e.names)
+		if f.state.Sequence != e.sequence {
+			t.Errorf("the state is after transaction %d, want %d", f.state.Sequence, e.sequence)
+		}
+	}
+
+	e.publish(100)
+	f.export()
+	e.list(ch.Pair{Instrument: changing, Tick: ch.MustDecimal("0.2"), Lot: ch.MustDecimal("4")})
+	e.publish(12)
+	check(restingOrders, book)
+
+	earlier := e.clock
+	e.stated = true
+	e.publish(150)
+	f.export()
+	e.publish(12)
+	check(append(holdingCalls, allOrders, book)...)
+	f.checkSQL(earlier, allOrders)
+
+	e.sequence++
+	must(0, e.w.PublishAt(e.sequence, e.clock, ch.Delisting{Instrument: "A"}))
+	e.list(e.pairs["A"])
+	e.publish(12)
+	check(allOrders, "positions_at(%s)")
+
+	const ofColumns, ofParameter = "select instrument, b.* from instruments, book_at(instrument) b", "select count(*) from orders_at($1::timestamptz)"
+	f.same(ofColumns, f.lines(f.shortened, ofColumns), f.lines(f.plain, ofColumns))
+	if got, want := one[int64](t, f.shortened, ofParameter, e.clock), one[int64](t, f.plain, ofParameter, e.clock); got != want {
+		t.Errorf("%s: %d, want %d", ofParameter, got, want)
 	}
 }
 
-// The exchange has icebergs, stops, amends, long ids of clients, and orders that outlive a settlement.
+// The exchange has pairs, icebergs, stops, amends, busts, long ids of clients, and orders that outlive a settlement.
 func TestThePresentOfOurExchangeIsThatOfSQL(t *testing.T) {
 	long.Scenario(t)
-	shards := laketest.StartShards(t, 1)
-	x, dice := shards.StartExchange(t), rand.New(rand.NewPCG(1, 114))
-	to, symbol := x.Router(), record.MustSymbol("IF2501")
-	view, _ := to.Instrument(symbol)
-	middle, placed := (view.Terms.LowerLimit+view.Terms.UpperLimit)/2, uint64(0)
-	trade := func(requests int) {
-		for range requests {
-			n := core.NewOrder{
-				Instrument: symbol, Account: 1 + dice.Uint64N(2), Offset: record.Open, TimeInForce: record.GTC, Price: middle + dice.Int64N(7) - 3, Volume: 1 + dice.Int64N(12),
-				Name: fmt.Sprint("a long id of a client, ", placed),
-			}
-			n.Side = record.Side(n.Account)
-			n.ClientOrderID, _ = clientid.Of(n.Name)
-			switch dice.IntN(6) {
-			case 0, 1:
-				n.Volume, n.Display = n.Volume+20, 3
-			case 2:
-				n.Trigger, n.TriggerPrice = record.Trigger(n.Account), middle+dice.Int64N(11)-5
-			case 3:
-				to.Amend(&core.AmendOrder{Instrument: symbol, Account: n.Account, OrderID: 1 + dice.Uint64N(placed+1), Price: n.Price, Volume: n.Volume})
+	v := openOwnVenue(1)
+	trade := func(requests int) (records int, at time.Time) {
+		for i := range requests {
+			v.request()
+			if i%8 != 0 {
 				continue
 			}
-			placed++
-			to.Submit(&n) // some are rejected
+			terms, side := &v.terms[2], record.Side(1+v.IntN(2))
+			v.submit(&core.NewOrder{
+				Instrument: terms.Symbol, Account: 1 + v.Uint64N(ownAccounts), Side: side, Offset: record.Open, TimeInForce: record.GTC,
+				Price: middleOf(terms) + 2*int64(side) - 3, Volume: 60, Display: 7,
+			})
 		}
-		must(0, x.WaitDurable(t.Context(), x.Published()))
+		return len(v.memory.Records()), v.now
+	}
+	first, _ := trade(200)
+	_, beforeSettlement := trade(40)
+	v.settle(t)
+	second, _ := trade(100)
+	trade(30)
+
+	shards, records := laketest.StartShards(t, 1), laketest.Refs(v.memory.Records())
+	shards.Store(t, v.memory.Records())
+	for _, shard := range shards.Map().Shards {
+		must(0, shards.Client.NameShard(t.Context(), shard.Name, &storagepb.NameRequest{History: string(lineage.New(1, 0))}))
 	}
 	f := newFolding(t, shards.Client)
-	for round := range 3 {
-		trade(100)
-		f.export()
-		if round == 1 {
-			var prices []core.SettlementPrice
-			for _, in := range to.Instruments() {
-				prices = append(prices, core.SettlementPrice{Instrument: in.Terms.Symbol, Price: (in.Terms.LowerLimit + in.Terms.UpperLimit) / 2})
-			}
-			to.Settle(20261213, prices)
+	must(export.New(export.Config{Client: shards.Client, Lake: f.lake}).Once(t.Context()))
+	keepPresent(t, f.lake, presents.Batch{Through: uint64(first), Records: records[:first]})
+	keepPresent(t, f.lake, presents.Batch{After: uint64(first), Through: uint64(second), Records: records[first:second]})
+
+	f.checkSQL(beforeSettlement, restingOrders, "book_at('"+v.terms[0].Name()+"', %s)")
+	f.checkSQL(v.now, append(holdingCalls, allOrders)...)
+	f.checkFold([]string{v.terms[1].Name(), v.terms[2].Name()})
+}
+
+func presentIn(ctx context.Context, c *feed.Client) (*feedpb.PresentPart, error) {
+	whole := new(feedpb.PresentPart)
+	return whole, c.Present(ctx, new(feedpb.PresentRequest), func(part *feedpb.PresentPart) error {
+		proto.Merge(whole, part)
+		whole.Cluster = ""
+		return nil
+	})
+}
+
+func TestThePresentIsWholeWhereverTheRecordsLie(t *testing.T) {
+	long.Scenario(t)
+	v := runTrader(t, 2, 160)
+	lakeServer, stopLakes := serveLakes(t, map[string]*warehouse.Lake{"": v.lake, "old": v.lake})
+	shards := must(v.shards.WriteMap())
+	want := must(presentIn(t.Context(), lookupsInShards(t, shards, "")))
+	if len(want.Orders) == 0 || len(want.Balances) == 0 || want.Sequence != v.sequence {
+		t.Fatalf("after transaction %d, the present is %v", v.sequence, want)
+	}
+	check := func(when string, c *feed.Client) {
+		t.Helper()
+		if got := must(presentIn(t.Context(), c)); !proto.Equal(got, want) {
+			t.Errorf("%s:\n got %v\nwant %v", when, got, want)
 		}
-		trade(25)
-		f.checkSQL([]string{"IF2501"}, time.Now().Add(time.Hour))
-		f.checkFold([]string{"IF2501"})
+	}
+	var records []*record.Record
+	must(shardhistory.Of(v.shards.Client).Follow(0).Read(t.Context(), func(t shardhistory.Transactions) error {
+		records = append(records, t.Records...)
+		return nil
+	}))
+
+	v.trimThrough(t, v.middle)
+	check("without a checkpoint", lookupsInShards(t, shards, lakeServer))
+	keepPresent(t, v.lake, presents.Batch{Through: v.middle, Records: records[:v.middle]})
+	check("from a checkpoint", lookupsInShards(t, shards, lakeServer))
+	check("in a cluster that has ended", lookupsInList(t, lakeServer, fmt.Sprintf("{name: old, lake: %q}", v.lake.Root())))
+
+	stopLakes()
+	for address, code := range map[string]codes.Code{"": codes.FailedPrecondition, lakeServer: codes.Unavailable} {
+		_, err := lookupsInShards(t, shards, address).Holdings(t.Context(), &feedpb.HoldingsRequest{Account: "1"})
+		if status.Code(err) != code || !strings.Contains(err.Error(), "lake") {
+			t.Errorf("with the lake's server %q: %v", address, err)
+		}
 	}
 }

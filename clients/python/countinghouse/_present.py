@@ -1,7 +1,7 @@
 """How things stand: open orders, balances, positions and depth.
 
-An id is the digits of its number, or its text if it was given no number. A field that ends in _text is set only for an id that was
-given both. What was not stated is None or empty.
+An id is the digits of its number, or its text if it was given no number. A field that ends in _text is set only for an id
+that was given both. What was not stated is None or empty.
 """
 
 import base64
@@ -156,7 +156,9 @@ def read_balance(b: Mapping[str, Any]) -> HeldBalance:
 def read_position(p: Mapping[str, Any]) -> HeldPosition:
     long, short = (int(p[side]) if p.get(side) else None for side in ("long", "short"))
     realised, fees = stated(p, "realised"), stated(p, "fees")
-    return HeldPosition(p["account"], p["instrument"], long, short, realised, fees, p.get("accountText", ""), p.get("cluster", ""))
+    return HeldPosition(
+        p["account"], p["instrument"], long, short, realised, fees, p.get("accountText", ""), p.get("cluster", "")
+    )
 
 
 def read_holdings(h: Mapping[str, Any]) -> Holdings:
