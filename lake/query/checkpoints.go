@@ -219,11 +219,8 @@ func (r *reading) chooseCheckpoint(fits func(presents.Stored) bool) *checkpoint 
 	return nil
 }
 
-// keptPart returns a part of the checkpoint with an end. That of the end 0 is empty.
+// keptPart returns a part of the checkpoint with an end.
 func (r *reading) keptPart(through int64, name []byte) (*keptPart, error) {
-	if through == 0 {
-		return new(keptPart), nil
-	}
 	c := r.chooseCheckpoint(func(s presents.Stored) bool { return s.Through == uint64(through) })
 	if c == nil || c.parts[string(name)] == nil {
 		return nil, fmt.Errorf("the checkpoint of the present at record %d has gone: run the statement again", through)
@@ -248,18 +245,17 @@ func (c *cut) hasLinks(ctx context.Context) (bool, error) {
 // checkpointEnds is the SQL function (time, part, key of a window). It returns the end of the newest checkpoint that has no event
 // after the time, or 0.
 func (e *Engine) checkpointEnds(arguments []Vector, rows int, out bindings.Vector) error {
-	r, err := e.readingIn(&arguments[2], rows)
-	if err != nil {
-		return err
-	}
-	hasLinks, err := r.cut.hasLinks(r.ctx)
-	if err != nil {
-		return err
-	}
 	times, parts, results := &arguments[0], &arguments[1], Slice[int64](writable(out), rows)
+	clear(results)
+	r, _ := e.readingIn(&arguments[2], rows)
+	if r == nil { // DuckDB also calls this to describe a view of a cluster that is not being read
+		return nil
+	}
+	if hasLinks, err := r.cut.hasLinks(r.ctx); hasLinks || err != nil {
+		return err
+	}
 	for row := range results {
-		results[row] = 0
-		if hasLinks || times.Null(row) || parts.Null(row) {
+		if times.Null(row) || parts.Null(row) {
 			continue
 		}
 		c := r.chooseCheckpoint(func(s presents.Stored) bool { return microsOf(s.Latest) <= At[int64](times, row) })
@@ -272,15 +268,15 @@ func (e *Engine) checkpointEnds(arguments []Vector, rows int, out bindings.Vecto
 
 // keptRows is the SQL function (end of a checkpoint, part, key of a window). It returns the number of the part's rows.
 func (e *Engine) keptRows(arguments []Vector, rows int, out bindings.Vector) error {
-	r, err := e.readingIn(&arguments[2], rows)
-	if err != nil {
-		return err
-	}
 	ends, parts, results := &arguments[0], &arguments[1], Slice[int64](writable(out), rows)
+	clear(results)
 	for row := range results {
-		results[row] = 0
-		if ends.Null(row) || parts.Null(row) {
+		if ends.Null(row) || parts.Null(row) || At[int64](ends, row) == 0 {
 			continue
+		}
+		r, err := e.readingIn(&arguments[2], rows)
+		if err != nil {
+			return err
 		}
 		part, err := r.keptPart(At[int64](ends, row), parts.Bytes(row))
 		if err != nil {
