@@ -64,11 +64,34 @@ type round struct {
 type journalNoting struct {
 	*client.Client
 	journal *storagepb.JournalState
+	name    lineage.Name // of its history
 }
 
-func (j *journalNoting) Journal(ctx context.Context) (_ *storagepb.JournalState, err error) {
-	j.journal, err = j.Client.Journal(ctx)
-	return j.journal, err
+// Journal asks only for the end of a journal that it knows, which costs less.
+func (j *journalNoting) Journal(ctx context.Context) (*storagepb.JournalState, error) {
+	if j.journal.IsOpen() && j.name != "" {
+		now, err := j.JournalEnd(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if isSame := now.End > 0 && now.Origin == j.journal.Origin && j.History() == j.name; isSame {
+			j.journal.End = now.End
+			return j.journal, nil
+		}
+	}
+	return j.note(j.Client.Journal(ctx))
+}
+
+func (j *journalNoting) ReadJournal(ctx context.Context, r client.JournalRange, yield client.Yield) (*storagepb.JournalState, error) {
+	return j.note(j.Client.ReadJournal(ctx, r, yield))
+}
+
+func (j *journalNoting) note(journal *storagepb.JournalState, err error) (*storagepb.JournalState, error) {
+	j.journal, j.name = nil, ""
+	if err == nil {
+		j.journal, j.name = journal, journal.GetIdentity().Name()
+	}
+	return journal, err
 }
 
 type arrivalKey struct{}

@@ -30,6 +30,7 @@ import (
 	shardhistory "github.com/countinghouse/countinghouse/recorder/history"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
+	"github.com/countinghouse/countinghouse/storagenode/clusters"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -244,6 +245,11 @@ func TestThePresentOfAnotherEngineIsThatOfSQL(t *testing.T) {
 	e.list(e.pairs["A"])
 	e.publish(12)
 	check(allOrders, "positions_at(%s)")
+
+	common, _ := commonView(t, clusters.Cluster{Name: "spot", Shards: e.w.Shards(), Lake: f.lake.Root()})
+	common.engine.checkpointsFrom = 1
+	const count = "select count(*) from orders_at(now())"
+	expect(t, common, map[string]string{count: fmt.Sprint(one[int64](t, f.plain, count))})
 
 	const ofColumns, ofParameter = "select instrument, b.* from instruments, book_at(instrument) b", "select count(*) from orders_at($1::timestamptz)"
 	f.same(ofColumns, f.lines(f.shortened, ofColumns), f.lines(f.plain, ofColumns))
