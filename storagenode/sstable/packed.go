@@ -6,6 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/internal/mapped"
 )
 
 // Each page of records is packed by itself, so that a search unpacks no more than it
@@ -109,8 +110,8 @@ func (t *Table) unpack(i, from, to int, buf *Buffer) ([]record.Record, error) {
 		// Without this, a page fault would read and wait for as much as the device's
 		// read-ahead setting says, which may be megabytes.
 		b := t.mapped[t.pageOffset(first):t.pageOffset(last+1)]
-		advise(b, unix.MADV_WILLNEED)
-		advise(b, unix.MADV_POPULATE_READ)
+		mapped.Advise(b, unix.MADV_WILLNEED)
+		mapped.Advise(b, unix.MADV_POPULATE_READ)
 	}
 	skipped := from / PageRecords * PageRecords
 	rs := buf.room((last-first)*PageRecords + t.pageCount(last))

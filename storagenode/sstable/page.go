@@ -4,6 +4,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/internal/mapped"
 )
 
 // Page is memory for the records of one page.
@@ -13,7 +14,7 @@ type Page [PageRecords]record.Record
 func (t *Table) PageOf(seq uint64, into *Page) ([]record.Record, error) {
 	page := int((seq - t.foot.FirstSeq) / PageRecords)
 	if t.mapped != nil && !t.pageOK.has(page) { // see unpack
-		advise(t.mapped[t.pageOffset(page):t.pageOffset(page+1)], unix.MADV_WILLNEED)
+		mapped.Advise(t.mapped[t.pageOffset(page):t.pageOffset(page+1)], unix.MADV_WILLNEED)
 	}
 	rs := into[:t.pageCount(page)]
 	return rs, t.readPage(page, rs)

@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"os"
 	"sync/atomic"
-	"unsafe"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"golang.org/x/sys/unix"
@@ -161,17 +159,6 @@ func (t *Table) mmap() error {
 	return nil
 }
 
-// advise tells the kernel which part of the mapping is about to be read, so that it
-// reads all of it at once and not page by page. Errors do not matter here: a disk error
-// appears again when the bytes are read.
-func advise(b []byte, advice int) {
-	if len(b) == 0 {
-		return
-	}
-	before := int(uintptr(unsafe.Pointer(&b[0])) % uintptr(os.Getpagesize()))
-	_ = unix.Madvise(unsafe.Slice((*byte)(unsafe.Add(unsafe.Pointer(&b[0]), -before)), len(b)+before), advice)
-}
-
 // Close releases the mapping. Records that the table returned are then no longer valid.
 func (t *Table) Close() error {
 	var err error
@@ -263,7 +250,7 @@ func (t *Table) Read(from, to uint64, buf *Buffer) ([]record.Record, error) {
 	to = min(to, t.foot.LastSeq)
 	if t.mapped != nil && !t.blockRead(i) {
 		if first, end := ahead(i, t.BlockOf(to)+1, i == 0 || !t.blockRead(i-1)); first < end {
-			advise(t.mapped[t.blockOffset(first):t.blockOffset(end)], unix.MADV_WILLNEED)
+			mapped.Advise(t.mapped[t.blockOffset(first):t.blockOffset(end)], unix.MADV_WILLNEED)
 		}
 	}
 	first := t.BlockFirstSeq(i)

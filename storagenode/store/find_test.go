@@ -418,3 +418,24 @@ func TestCatalogThroughFollowsTermsAndOpenings(t *testing.T) {
 	m.Add(accountStream, record.TypeOrderNamed, func(r *record.Record) { r.Note().Topic = record.TopicOwner })
 	want(1, 4)
 }
+
+func TestRecordsThatCannotBeIndexedFailOnlyTheirSearches(t *testing.T) {
+	m := newFindModel(t, 1, vfs.Default, filepath.Join(t.TempDir(), "shard"), Options{})
+	m.store(500)
+	damaged := m.Streams[0]
+	m.restart(func() {
+		path := m.shard.find0(damaged).view.Load().tables[0].path
+		content, err := os.ReadFile(path)
+		noError(t, err)
+		content[100] ^= 1
+		noError(t, os.WriteFile(path, content, 0o644))
+	})
+	for _, instrument := range []string{"", damaged.String()} {
+		q, err := finding.QueryOf(&storagepb.FindQuery{Sought: finding.Fills, Id: 1, Instrument: instrument, Limit: 1})
+		noError(t, err)
+		if found, err := m.shard.Find(t.Context(), q); !errors.Is(err, record.ErrCorrupt) {
+			t.Errorf("in %q: %v, %v", instrument, found, err)
+		}
+	}
+	m.compareFind(&storagepb.FindQuery{Sought: finding.Fills, Id: 1, Instrument: m.Streams[1].String(), Limit: 5}, m.Busts())
+}

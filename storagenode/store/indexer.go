@@ -29,7 +29,6 @@ type indexer struct {
 	shard      *Shard
 	runs       *index.Index
 	numbered   atomic.Pointer[map[uint32]*instrument] // the streams of set, by their numbers in the index
-	catchUpMax uint64
 	isBuilding atomic.Bool // the index has not come near the streams' ends since the start, or since a reset
 
 	builds, spills, merges bell
@@ -71,7 +70,7 @@ func (b bell) ring() {
 
 // open continues the index in the shard's directory, or begins a new one.
 func (x *indexer) open(s *Shard) {
-	x.shard, x.catchUpMax = s, catchUpRecordsMax
+	x.shard = s
 	x.builds, x.spills, x.merges = make(bell, 1), make(bell, 1), make(bell, 1)
 	var opened index.Opened
 	x.runs, opened = index.Open(index.Options{FS: s.fs, Dir: s.path(indexDir), SpillBytes: s.opts.IndexSpillBytes, Streams: x.streams, HasRoom: s.hasRoomFor})
@@ -89,7 +88,7 @@ func (x *indexer) open(s *Shard) {
 		}
 	}
 	x.follow(set)
-	x.isBuilding.Store(x.backlog(false) > x.catchUpMax)
+	x.isBuilding.Store(x.backlog(bySearch) > catchUpRecordsMax)
 	if damage != nil {
 		x.reset(damage)
 	}
@@ -190,10 +189,24 @@ func (x *indexer) refresh() {
 	x.grown = x.grown[:0]
 }
 
-// backlog returns how many records the index lacks. The caller holds mu.
-func (x *indexer) backlog(withArriving bool) (records uint64) {
+// builder says who indexes.
+type builder uint8
+
+const (
+	bySearch builder = iota
+	byBackground
+)
+
+// takes reports whether a builder indexes a stream. No search waits for one that is arriving.
+func (x *indexer) takes(by builder, in *instrument) bool {
+	return by == byBackground || !x.set.moves.arriving[in.sym]
+}
+
+// backlog returns how many records a builder has to index. It leaves out the streams that cannot be read, so that they hold up no
+// other. The caller holds mu.
+func (x *indexer) backlog(by builder) (records uint64) {
 	for _, in := range x.behind {
-		if withArriving || !x.set.moves.arriving[in.sym] {
+		if x.takes(by, in) && in.indexing.err == nil {
 			records += in.unindexed()
 		}
 	}
@@ -201,12 +214,13 @@ func (x *indexer) backlog(withArriving bool) (records uint64) {
 }
 
 // build adds one run, and returns its number of records. The caller holds mu.
-func (x *indexer) build(withArriving bool) (records uint64) {
+func (x *indexer) build(by builder) (records uint64) {
 	if x.runs.IsFull() {
 		return 0
 	}
+	x.builder.Yields = by == byBackground
 	for _, in := range x.behind {
-		if withArriving || !x.set.moves.arriving[in.sym] {
+		if x.takes(by, in) {
 			records += x.read(in, x.buildRecords()-records)
 		}
 		if records == x.buildRecords() {
@@ -256,10 +270,10 @@ func (x *indexer) buildNext() bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.refresh()
-	if x.isBuilding.Load() && x.backlog(false) <= x.catchUpMax {
+	if x.isBuilding.Load() && x.backlog(bySearch) <= catchUpRecordsMax {
 		x.isBuilding.Store(false)
 	}
-	return x.backlog(true) >= min(x.buildRecords(), x.catchUpMax) && x.build(true) > 0
+	return x.backlog(byBackground) >= min(x.buildRecords(), catchUpRecordsMax) && x.build(byBackground) > 0
 }
 
 // paced returns what the index calls as it writes a file.
@@ -312,7 +326,7 @@ func (x *indexer) reset(damage error) {
 		in.indexing.through = 0
 		x.noteBehind(in)
 	}
-	x.isBuilding.Store(x.backlog(false) > x.catchUpMax)
+	x.isBuilding.Store(x.backlog(bySearch) > catchUpRecordsMax)
 	x.builds.ring()
 	x.shard.opts.OnIndexDiscarded(damage)
 }
@@ -366,25 +380,27 @@ func (x *indexer) cover() (coverage, error) {
 
 // catchUp indexes the served streams up to their present ends, unless that is too much. The caller holds mu.
 func (x *indexer) catchUp() (lags []lag) {
+	type goal struct {
+		in  *instrument
+		seq uint64
+	}
+	var goals []goal
 	for _, in := range x.behind {
-		if !x.set.moves.arriving[in.sym] {
-			lags = append(lags, lag{in: in, through: in.view.Load().lastSeq}) // for now, the goal
+		if x.takes(bySearch, in) {
+			goals = append(goals, goal{in, in.view.Load().lastSeq})
 		}
 	}
-	isReached := func(goal lag) bool { return goal.in.indexing.through >= goal.through || goal.in.unindexed() == 0 }
-	if x.backlog(false) <= x.catchUpMax {
-		for done := uint64(0); len(lags) > 0 && done <= 2*x.catchUpMax; {
-			records := x.build(false)
-			lags, done = slices.DeleteFunc(lags, isReached), done+records
-			if records == 0 {
-				break
-			}
+	isReached := func(g goal) bool { return g.in.indexing.through >= g.seq || g.in.unindexed() == 0 }
+	// More records may arrive meanwhile, so the loop has a bound of its own.
+	for done := uint64(0); len(goals) > 0 && done <= 2*catchUpRecordsMax && x.backlog(bySearch) <= catchUpRecordsMax; {
+		records := x.build(bySearch)
+		goals, done = slices.DeleteFunc(goals, isReached), done+records
+		if records == 0 {
+			break
 		}
 	}
-	for i := range lags {
-		lags[i].through, lags[i].err = lags[i].in.indexing.through, lags[i].in.indexing.err
-	}
-	if len(lags) > 0 {
+	for _, g := range goals {
+		lags = append(lags, lag{g.in, g.in.indexing.through, g.in.indexing.err})
 		x.builds.ring()
 	}
 	return lags

@@ -2,8 +2,12 @@
 package mapped
 
 import (
+	"os"
 	"runtime"
 	"runtime/debug"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // Read calls look. If the disk fails or the file has shrunk, it returns the page fault, which would otherwise end the process.
@@ -20,4 +24,15 @@ func Read(look func()) (err error) {
 	}()
 	look()
 	return nil
+}
+
+// Advise tells the kernel which part of the mapping is about to be read, so that it
+// reads all of it at once and not page by page. Errors do not matter here: a disk error
+// appears again when the bytes are read.
+func Advise(b []byte, advice int) {
+	if len(b) == 0 {
+		return
+	}
+	before := int(uintptr(unsafe.Pointer(&b[0])) % uintptr(os.Getpagesize()))
+	_ = unix.Madvise(unsafe.Slice((*byte)(unsafe.Add(unsafe.Pointer(&b[0]), -before)), len(b)+before), advice)
 }

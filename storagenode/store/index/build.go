@@ -2,6 +2,7 @@ package index
 
 import (
 	"math/bits"
+	"runtime"
 	"slices"
 
 	"github.com/countinghouse/countinghouse/record"
@@ -10,6 +11,9 @@ import (
 
 // Builder makes a run of records. It keeps its memory for the next one. The zero value is ready.
 type Builder struct {
+	// Yields makes the builder yield the processor about every millisecond. Go would let it run for ten while a commit waits.
+	Yields bool
+
 	rows  []row
 	order []posting // from each row's global sequence number to the row
 	keys  []finding.Key
@@ -42,6 +46,9 @@ func (b *Builder) Add(stream uint32, rs []record.Record) {
 		s.First, s.Records, b.spans = b.spans[n].First, b.spans[n].Records+s.Records, b.spans[:n]
 	}
 	b.spans = append(b.spans, s)
+	if len(b.rows)%yieldRows+len(rs) >= yieldRows {
+		b.yield()
+	}
 	for i := range rs {
 		r, first := &rs[i], len(b.keys)
 		b.keys = finding.AppendKeys(b.keys, r)
@@ -51,6 +58,14 @@ func (b *Builder) Add(stream uint32, rs []record.Record) {
 		b.order = append(b.order, posting{r.GlobalSeq, uint32(len(b.rows))})
 		b.rows = append(b.rows, row{r.GlobalSeq, r.Seq, stream, uint32(first), uint32(len(b.keys) - first)})
 		b.noteTime(r.GlobalSeq, r.Time)
+	}
+}
+
+const yieldRows = 4096
+
+func (b *Builder) yield() {
+	if b.Yields {
+		runtime.Gosched()
 	}
 }
 
@@ -99,6 +114,7 @@ func (b *Builder) write(w *runWriter, kind finding.Kind, postings []posting) {
 		if len(entries) == pendingEntries {
 			rest, _ := w.write(kind, entries, pageEntriesMax) // only a file can fail
 			entries = append(entries[:0], rest...)
+			b.yield()
 		}
 	}
 	_, _ = w.write(kind, entries, 0)

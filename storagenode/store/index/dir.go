@@ -108,6 +108,7 @@ func (x *Index) Reset() {
 	x.filesMu.Lock()
 	defer x.filesMu.Unlock()
 	x.remove(manifestName)
+	_ = durable.SyncDir(x.FS, x.Dir) // there may be no directory
 	for _, r := range x.lists().files {
 		x.remove(r.listed.Name)
 	}

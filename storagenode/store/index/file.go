@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/internal/mapped"
 )
 
 // listedRun is what the manifest says of a run's file. The file has the pages, and then the summary: head, fences, zones
@@ -87,6 +88,7 @@ func openRun(fs vfs.FS, dir string, listed listedRun) (*Run, error) {
 		return nil, fmt.Errorf("%s: mmap: %w", listed.Name, err)
 	}
 	r.isMapped = true
+	mapped.Advise(r.pages, unix.MADV_RANDOM) // or each page that a search needs would bring megabytes with it
 	return r, nil
 }
 
@@ -115,5 +117,16 @@ func (r *Run) readSummary(file vfs.File) error {
 func (r *Run) unmap() {
 	if r.isMapped {
 		_ = unix.Munmap(r.pages) // a read-only mapping; nothing can be lost
+	}
+}
+
+// aheadPages is how much of a file a merge asks the kernel for at a time.
+const aheadPages = 512
+
+// readAhead asks for the pages that follow one, if it is the first or the last request is half used.
+func (r *Run) readAhead(page int64, isFirst bool) {
+	isDue := isFirst || page%(aheadPages/2) == 0
+	if r.isMapped && isDue {
+		mapped.Advise(r.pages[page*pageSize:min(r.size(), (page+aheadPages)*pageSize)], unix.MADV_WILLNEED)
 	}
 }

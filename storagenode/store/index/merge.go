@@ -124,6 +124,7 @@ func (m *merger) mergeKind(runs []*Run, kind finding.Kind) error {
 		if section.Pages == 0 {
 			continue
 		}
+		r.readAhead(section.FirstPage, true)
 		if err := s.load(r, section.FirstPage); err != nil {
 			return err
 		}
@@ -173,6 +174,7 @@ func (m *merger) advance(s *source) error {
 			m.open = m.open[:len(m.open)-1]
 			return nil
 		}
+		s.run.readAhead(s.number+1, false)
 		if err := s.load(s.run, s.number+1); err != nil {
 			return err
 		}
