@@ -29,7 +29,7 @@ type indexer struct {
 	shard      *Shard
 	runs       *index.Index
 	numbered   atomic.Pointer[map[uint32]*instrument] // the streams of set, by their numbers in the index
-	isBuilding atomic.Bool // the index has not come near the streams' ends since the start, or since a reset
+	isBuilding atomic.Bool                            // the index has not come near the streams' ends since the start, or since a reset
 
 	builds, spills, merges bell
 

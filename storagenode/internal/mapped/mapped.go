@@ -8,6 +8,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/countinghouse/countinghouse/internal/system/prefetch"
 )
 
 // Read calls look. If the disk fails or the file has shrunk, it returns the page fault, which would otherwise end the process.
@@ -35,4 +37,12 @@ func Advise(b []byte, advice int) {
 	}
 	before := int(uintptr(unsafe.Pointer(&b[0])) % uintptr(os.Getpagesize()))
 	_ = unix.Madvise(unsafe.Slice((*byte)(unsafe.Add(unsafe.Pointer(&b[0]), -before)), len(b)+before), advice)
+}
+
+// Prefetch starts to load b into the processor's cache, so that the misses overlap. It never faults.
+func Prefetch(b []byte) {
+	const cacheLine = 64
+	for i := 0; i < len(b); i += cacheLine {
+		prefetch.Line(unsafe.Pointer(&b[i]))
+	}
 }

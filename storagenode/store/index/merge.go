@@ -44,6 +44,7 @@ type merger struct {
 	runWriter
 	sources []source
 	open    []*source // those that have entries left in the present kind
+	heads   []uint64  // the next key of each of those
 	entries []Entry
 	firsts  map[uint32]uint64 // the first seq that is kept of each stream; nil if all entries are kept
 	low     uint64            // the lowest global sequence number that is kept
@@ -51,10 +52,10 @@ type merger struct {
 
 // source reads one section of a run.
 type source struct {
-	Entry // the next one
 	page
-	i        int
-	lastPage int64
+	nextPage, endPage int64
+	entries           []Entry // those of the page that are kept
+	next              int
 }
 
 var mergers = sync.Pool{New: func() any { return new(merger) }}
@@ -80,7 +81,9 @@ func merge(runs []*Run, streams Streams, drain func(pages []byte) error) (*Run, 
 }
 
 func (m *merger) release() {
-	clear(m.sources)
+	for i := range m.sources {
+		m.sources[i].run, m.sources[i].bytes = nil, nil
+	}
 	m.runWriter, m.firsts = runWriter{}, nil
 	mergers.Put(m)
 }
@@ -118,31 +121,24 @@ func (m *merger) begin(runs []*Run, streams Streams, drain func(pages []byte) er
 }
 
 func (m *merger) mergeKind(runs []*Run, kind finding.Kind) error {
-	m.open, m.entries = m.open[:0], m.entries[:0]
+	m.open, m.heads, m.entries = m.open[:0], m.heads[:0], m.entries[:0]
 	for i, r := range runs {
 		section, s := &r.Sections[kind], &m.sources[i]
-		if section.Pages == 0 {
-			continue
-		}
-		r.readAhead(section.FirstPage, true)
-		if err := s.load(r, section.FirstPage); err != nil {
+		s.run, s.nextPage, s.endPage = r, section.FirstPage, section.FirstPage+section.Pages
+		r.readAhead(section.FirstPage, section.Pages > 0)
+		m.open, m.heads = append(m.open, s), append(m.heads, 0)
+		if err := m.refill(len(m.open) - 1); err != nil {
 			return err
 		}
-		s.i, s.lastPage = 0, section.FirstPage+section.Pages-1
-		s.read(0, &s.Entry)
-		m.open = append(m.open, s)
-		m.raise(len(m.open) - 1)
 	}
-	var last Entry
 	for len(m.open) > 0 {
-		s := m.open[len(m.open)-1]
-		if s.Entry != last && m.keeps(&s.Entry) {
-			last, m.entries = s.Entry, append(m.entries, s.Entry)
-		}
-		if err := m.advance(s); err != nil {
+		i := m.take()
+		if s := m.open[i]; s.next < len(s.entries) {
+			m.heads[i] = s.head().Key
+		} else if err := m.refill(i); err != nil {
 			return err
 		}
-		if len(m.entries) == pendingEntries {
+		if len(m.entries) >= pendingEntries {
 			rest, err := m.write(kind, m.entries, pageEntriesMax)
 			if err != nil {
 				return err
@@ -154,42 +150,91 @@ func (m *merger) mergeKind(runs []*Run, kind finding.Kind) error {
 	return err
 }
 
-func (m *merger) keeps(e *Entry) bool {
-	if m.firsts == nil {
-		return true
+func (s *source) head() *Entry { return &s.entries[s.next] }
+
+// take moves the next entries of the merge from one open source, and returns that source's index.
+func (m *merger) take() int {
+	best, lowest, second := lowestTwo(m.heads)
+	if lowest == second {
+		return m.takeOfSharedKey(best)
 	}
-	first, exists := m.firsts[e.Stream]
-	if !exists || e.Seq < first {
-		return false
+	s := m.open[best]
+	m.entries = append(m.entries, *s.head())
+	s.next++
+	for s.next < len(s.entries) && s.head().Key < second {
+		m.entries = append(m.entries, *s.head())
+		s.next++
 	}
-	m.low = min(m.low, e.GlobalSeq)
-	return true
+	return best
 }
 
-// advance moves the last of the open sources to its next entry.
-func (m *merger) advance(s *source) error {
-	s.i++
-	if s.i == s.count {
-		if s.number == s.lastPage {
-			m.open = m.open[:len(m.open)-1]
-			return nil
+// lowestTwo also returns the first index of the lowest key. It compiles without branches, which hashes would make unpredictable.
+//
+//go:noinline
+func lowestTwo(keys []uint64) (index int, lowest, second uint64) {
+	lowest, second = math.MaxUint64, math.MaxUint64
+	for i, key := range keys {
+		if key < lowest {
+			index = i
 		}
-		s.run.readAhead(s.number+1, false)
-		if err := s.load(s.run, s.number+1); err != nil {
+		lowest, second = min(lowest, key), min(second, max(lowest, key))
+	}
+	return index, lowest, second
+}
+
+// takeOfSharedKey is take if later sources may have the next key of the first too.
+func (m *merger) takeOfSharedKey(first int) (best int) {
+	best, limit := first, &Entry{Key: m.heads[first], GlobalSeq: math.MaxUint64}
+	for i := first + 1; i < len(m.heads); i++ {
+		if m.heads[i] != limit.Key {
+			continue
+		}
+		if e := m.open[i].head(); e.isBefore(m.open[best].head()) {
+			best, limit = i, m.open[best].head()
+		} else if e.isBefore(limit) {
+			limit = e
+		}
+	}
+	s := m.open[best]
+	start := s.next
+	s.next++
+	if s.entries[start] == *limit { // another source has it too
+		return best
+	}
+	for s.next < len(s.entries) && s.head().isBefore(limit) {
+		s.next++
+	}
+	m.entries = append(m.entries, s.entries[start:s.next]...)
+	return best
+}
+
+// refill reads the next entries of the i-th open source, or closes it.
+func (m *merger) refill(i int) error {
+	s := m.open[i]
+	for s.nextPage < s.endPage {
+		s.run.readAhead(s.nextPage, false)
+		if err := s.load(s.run, s.nextPage); err != nil {
 			return err
 		}
-		s.i = 0
+		s.nextPage, s.next, s.entries = s.nextPage+1, 0, s.readAll(s.entries)
+		if m.firsts != nil {
+			s.entries = slices.DeleteFunc(s.entries, m.drops)
+		}
+		if len(s.entries) > 0 {
+			m.heads[i] = s.head().Key
+			return nil
+		}
 	}
-	s.read(s.i, &s.Entry)
-	m.raise(len(m.open) - 1)
+	m.open, m.heads = slices.Delete(m.open, i, i+1), slices.Delete(m.heads, i, i+1)
 	return nil
 }
 
-// raise moves the i-th open source towards the front, until the sources are in falling order again.
-func (m *merger) raise(i int) {
-	s := m.open[i]
-	for ; i > 0 && m.open[i-1].isBefore(&s.Entry); i-- {
-		m.open[i] = m.open[i-1]
+// drops reports whether the shard no longer has an entry's record. It notes the lowest of the others.
+func (m *merger) drops(e Entry) bool {
+	first, exists := m.firsts[e.Stream]
+	if !exists || e.Seq < first {
+		return true
 	}
-	m.open[i] = s
+	m.low = min(m.low, e.GlobalSeq)
+	return false
 }

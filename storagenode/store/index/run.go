@@ -117,8 +117,10 @@ func (h *head) chooseLayout() layout {
 
 func (l layout) width() int { return l.globalSeqWidth + l.streamWidth + l.seqWidth }
 
-// field reads a number. At least eight bytes follow each entry in its page.
-func field(b *[pageSize]byte, at, width int) uint64 { return le.Uint64(b[at:]) & masks[width] }
+// word reads the eight bytes that begin with a field. That many follow each entry in its page.
+func word(b *[pageSize]byte, at int) uint64 { return le.Uint64(b[at : at+8]) }
+
+func field(b *[pageSize]byte, at, width int) uint64 { return word(b, at) & masks[width] }
 
 var masks = [...]uint64{0, 1<<8 - 1, 1<<16 - 1, 1<<24 - 1, 1<<32 - 1, 1<<40 - 1, 1<<48 - 1, 1<<56 - 1, 1<<64 - 1}
 
@@ -171,6 +173,23 @@ func (p *page) read(i int, into *Entry) {
 	at += r.globalSeqWidth
 	into.Stream = uint32(field(p.bytes, at, r.streamWidth))
 	into.Seq = field(p.bytes, at+r.streamWidth, r.seqWidth)
+}
+
+// readAll is read for the whole page. It reuses the memory of a slice.
+func (p *page) readAll(into []Entry) []Entry {
+	into = slices.Grow(into[:0], p.count)[:p.count]
+	r, b := p.run, p.bytes
+	firstKey, lowGlobalSeq, width := p.firstKey, r.LowGlobalSeq, p.width
+	globalSeqAt, streamAt, seqAt := p.keyWidth, p.keyWidth+r.globalSeqWidth, width-r.seqWidth
+	keyMask, globalSeqMask, streamMask, seqMask := masks[p.keyWidth], masks[r.globalSeqWidth], masks[r.streamWidth], masks[r.seqWidth]
+	for i := range into {
+		at := i * width
+		into[i] = Entry{
+			Key: firstKey + word(b, at)&keyMask, GlobalSeq: lowGlobalSeq + word(b, at+globalSeqAt)&globalSeqMask,
+			Stream: uint32(word(b, at+streamAt) & streamMask), Seq: word(b, at+seqAt) & seqMask,
+		}
+	}
+	return into
 }
 
 // seek loads a page of a section, and returns how many of its entries are before a position. All entries of earlier pages are,

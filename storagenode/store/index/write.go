@@ -99,12 +99,13 @@ func (w *runWriter) addPage(kind finding.Kind, entries []Entry, keyWidth int) {
 	r.pages = append(r.pages, make([]byte, pageSize)...)
 	b := (*[pageSize]byte)(r.pages[len(r.pages)-pageSize:])
 	globalSeqAt, streamAt, seqAt, width := keyWidth, keyWidth+r.globalSeqWidth, keyWidth+r.globalSeqWidth+r.streamWidth, keyWidth+r.width()
+	lowGlobalSeq := r.LowGlobalSeq
 	for i := range entries { // each field overwrites the upper bytes of the one before
 		e, at := &entries[i], i*width
-		le.PutUint64(b[at:], e.Key-first.Key)
-		le.PutUint64(b[at+globalSeqAt:], e.GlobalSeq-r.LowGlobalSeq)
-		le.PutUint32(b[at+streamAt:], e.Stream)
-		le.PutUint64(b[at+seqAt:], e.Seq)
+		putWord(b, at, e.Key-first.Key)
+		putWord(b, at+globalSeqAt, e.GlobalSeq-lowGlobalSeq)
+		putWord(b, at+streamAt, uint64(e.Stream))
+		putWord(b, at+seqAt, e.Seq)
 	}
 	le.PutUint64(b[firstKeyAt:], first.Key)
 	le.PutUint16(b[countAt:], uint16(len(entries)))
@@ -124,3 +125,5 @@ func (w *runWriter) addPage(kind finding.Kind, entries []Entry, keyWidth int) {
 	w.written++
 	r.Entries += uint64(len(entries))
 }
+
+func putWord(b *[pageSize]byte, at int, word uint64) { le.PutUint64(b[at:at+8], word) }
