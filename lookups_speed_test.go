@@ -21,7 +21,7 @@ import (
 
 // BenchmarkLookups has the server and its 16 callers in one process, so that one profile shows both.
 func BenchmarkLookups(b *testing.B) {
-	const trades, accounts, instruments, callers = 200_000, 2000, 100, 16
+	const trades, orders, accounts, instruments, callers = 200_000, 100_000, 2000, 100, 16
 	check := func(err error) {
 		if err != nil {
 			b.Fatal(err)
@@ -39,6 +39,13 @@ func BenchmarkLookups(b *testing.B) {
 			IDText: id("a", n), MakerOrderText: id("b", n), TakerOrderText: id("c", n), MakerAccountText: account(), TakerAccountText: account(),
 			MakerFee: fee, MakerFeeAsset: "TOK", TakerFee: fee, TakerFeeAsset: "TOK",
 		}))
+	}
+	for n := 1; n <= orders; n++ {
+		owner, amount := account(), countinghouse.Decimal{Units: 1 + rand.Int64N(1e6), Scale: 4}
+		check(w.Publish(uint64(trades+n), countinghouse.Order{
+			Instrument: fmt.Sprint("C", rand.N(instruments)), IDText: id("d", n), AccountText: owner, Side: countinghouse.Side(1 + n%2),
+			Price: countinghouse.Decimal{Units: 6e6 + rand.Int64N(50), Scale: 2}, Quantity: amount,
+		}, countinghouse.Balance{AccountText: owner, Asset: fmt.Sprint("A", n%5), Total: amount, Locked: amount}))
 	}
 	check(w.WaitDurable(b.Context()))
 	shards, err := client.LoadMap(w.Shards())
@@ -66,6 +73,18 @@ func BenchmarkLookups(b *testing.B) {
 		"id": func() bool {
 			page, _ := l.Trades(b.Context(), lookup{Text: id("a", 1+rand.N(trades))})
 			return len(page.Found) == 1
+		},
+		"open-orders": func() bool {
+			page, _ := l.OrderStates(b.Context(), countinghouse.OrderLookup{Account: account(), Open: true})
+			return len(page.Orders) > 0
+		},
+		"holdings": func() bool {
+			held, _ := l.Holdings(b.Context(), account())
+			return len(held.Balances) > 0
+		},
+		"depth": func() bool {
+			depth, _ := l.Depth(b.Context(), fmt.Sprint("C", rand.N(instruments)), 20)
+			return len(depth.Bids) == 20
 		},
 		"json": func() bool {
 			answer := &httptest.ResponseRecorder{}
