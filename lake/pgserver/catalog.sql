@@ -239,7 +239,6 @@ CREATE OR REPLACE MACRO postgres.parse_ident(name) AS
 CREATE OR REPLACE MACRO postgres.quote_literal(x) AS CASE WHEN x IS NOT NULL THEN internal_for_format('%L', x::VARCHAR) END;
 CREATE OR REPLACE MACRO postgres.array_lower(list, dimension) AS CASE WHEN len(list) > 0 THEN 1 END;
 CREATE OR REPLACE MACRO postgres.array_upper(list, dimension) AS CASE WHEN len(list) > 0 THEN len(list) END;
-CREATE OR REPLACE MACRO postgres.array_to_string(list, separator) AS coalesce(list_aggregate([#x::VARCHAR for #x in list], 'string_agg', separator), CASE WHEN list IS NOT NULL THEN '' END);
 CREATE OR REPLACE MACRO postgres.array_text(list) AS
   '{' || coalesce(list_aggregate([coalesce('"' || regexp_replace(#x::VARCHAR, '["\\]', '\\\0', 'g') || '"', 'NULL') for #x in list], 'string_agg', ','), '') || CASE WHEN list IS NOT NULL THEN '}' END;
 CREATE OR REPLACE MACRO postgres.pg_advisory_unlock_all() AS '';

@@ -23,6 +23,8 @@ emptied AS (
          arg_max_null(size, global_seq) FILTER (begins OR size IS NOT NULL) AS last_size,
          arg_max_null(volume, global_seq) FILTER (begins OR size IS NOT NULL) AS last_volume,
          max(global_seq) FILTER (begins OR size IS NOT NULL) AS since,
+         arg_max_null(client_order_id, global_seq) FILTER (begins OR client_order_id <> 0) AS last_client,
+         arg_max_null(client_order_text, global_seq) FILTER (begins OR client_order_id <> 0) AS last_client_text,
          arg_max_null(kind, global_seq) FILTER (begins OR kind IS NOT NULL) IS NOT DISTINCT FROM 'market' AS is_market,
          coalesce(arg_max_null(time_in_force, global_seq) FILTER (begins OR time_in_force IS NOT NULL) IN ('IOC', 'FOK'), false) AS is_immediate,
          coalesce(arg_max(begins AND trigger IS NOT NULL, global_seq) FILTER (event <> 'amend'), false) AS waits,
@@ -40,7 +42,7 @@ emptied AS (
   UNION ALL SELECT instrument, maker_order_id, volume, {{$size}}, false, global_seq FROM temp.main.stored_trades WHERE {{$read}}
   UNION ALL SELECT instrument, taker_order_id, volume, {{$size}}, false, global_seq FROM temp.main.stored_trades WHERE {{$read}}
 ), open_orders AS (
-  SELECT o.instrument, o.order_id, first_seq, queued, slice, waits,{{if not .Foreign}} any_value(last_client) AS last_client,{{end}} last_side AS side, last_price AS price, last_size - coalesce(sum(size), 0) AS left_size,
+  SELECT o.instrument, o.order_id, first_seq, queued, slice, waits, any_value(last_client) AS last_client,{{if .Foreign}} any_value(last_client_text) AS last_client_text,{{end}} last_side AS side, last_price AS price, last_size - coalesce(sum(size), 0) AS left_size,
          if(count(volume) < count(global_seq), NULL, last_volume - coalesce(sum(volume), 0)) AS left_volume
   FROM orders o LEFT JOIN taken t ON t.instrument = o.instrument AND t.order_id = o.order_id AND global_seq > since
   WHERE if(waits, {{$waiting}}, may_rest)
@@ -50,7 +52,7 @@ emptied AS (
 {{- end}}
 
 -- The orders that rested in the books at a time, and on request those that waited to enter them. Who sent an order, and on which terms,
--- comes from its insert, or else from its first event. On our exchange, an amend may give another client's id, and each new slice of an iceberg joins the back of the queue.
+-- comes from its insert, or else from its first event. An amend may give another client's id. On our exchange, each new slice of an iceberg joins the back of the queue.
 CREATE OR REPLACE TEMP MACRO orders_at(moment := 'infinity', waiting := false) AS TABLE
 {{- $read := "time <= as_moment(moment)"}}{{if not .Foreign}}{{$read = print $read " AND global_seq >= if(waiting, 0, last_settled(as_moment(moment)))"}}{{end}}
 WITH {{template "open orders" .For "orders_at"}}
@@ -67,7 +69,7 @@ WITH {{template "open orders" .For "orders_at"}}
   SELECT order_id, client_order_id, any_value(client_order_text) AS long_text FROM temp.main.stored_order_names SEMI JOIN open_orders USING (order_id) GROUP BY ALL
 )
 {{- end}}, described AS (
-  SELECT e.* REPLACE (o.side AS side, o.price AS price{{if not .Foreign}}, last_client AS client_order_id{{end}}), waits, queued, CAST(left_volume AS BIGINT) AS left_volume,
+  SELECT e.* REPLACE (o.side AS side, o.price AS price, last_client AS client_order_id{{if .Foreign}}, last_client_text AS client_order_text{{end}}), waits, queued, CAST(left_volume AS BIGINT) AS left_volume,
          {{if .AsSent}}internal_shown_quantity(left_size){{else if .Foreign}}internal_quantity(left_volume, internal_lot(o.instrument)){{else}}internal_own_quantity(left_volume, o.instrument){{end}} AS remaining_quantity
   FROM open_orders o JOIN (FROM temp.main.stored_order_events WHERE {{$read}}) e ON e.instrument = o.instrument AND global_seq = first_seq
 )

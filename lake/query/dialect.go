@@ -142,8 +142,11 @@ func dialectFunctions() []scalar {
 		{"internal_finite", []*Type{floatType}, floatType, finite},
 		{"internal_regexp_replace", []*Type{textType, textType, textType, textType}, textType, eachRegexp((*dialect.Regexp).Replace)},
 		{"internal_regexp_split", []*Type{textType, textType, textType, textType}, textType, eachRegexp((*dialect.Regexp).Split)},
-		{"internal_json_member", []*Type{textType, textType, textType}, textType, eachMember(func(member jsontext.Value) ([]byte, error) { return member, nil })},
-		{"internal_json_member_text", []*Type{textType, textType, textType}, textType, eachMember(dialect.JSONText)},
+	}
+	for _, json := range []*Type{textType, {ID: bindings.TypeBlob}} {
+		arguments := []*Type{json, textType, textType}
+		all = append(all, scalar{"internal_json_member_text", arguments, textType, eachMember(json, dialect.JSONText)},
+			scalar{"internal_json_member", arguments, textType, eachMember(json, func(member jsontext.Value) ([]byte, error) { return member, nil })})
 	}
 	for name, convert := range dialect.Converters {
 		all = append(all, scalar{name, []*Type{textType}, textType, eachText(convert)})
@@ -208,8 +211,8 @@ func eachRegexp(of func(r *dialect.Regexp, text, replacement string) (string, er
 	}
 }
 
-// eachMember returns the SQL function of JSON, a key, and the key's type.
-func eachMember(show func(jsontext.Value) ([]byte, error)) func([]Vector, int, bindings.Vector) error {
+// eachMember returns the SQL function of JSON, a key, and the key's type. Bytes that are no JSON have no members.
+func eachMember(json *Type, show func(jsontext.Value) ([]byte, error)) func([]Vector, int, bindings.Vector) error {
 	return func(arguments []Vector, rows int, out bindings.Vector) error {
 		results, keyAt := writable(out), parsedPair(&arguments[1], &arguments[2], dialect.ParseJSONKey)
 		return eachRow(arguments, rows, results, func(row int) error {
@@ -218,6 +221,9 @@ func eachMember(show func(jsontext.Value) ([]byte, error)) func([]Vector, int, b
 				return err
 			}
 			member, err := key.Member(arguments[0].Bytes(row))
+			if json != textType && errors.Is(err, dialect.ErrNoJSON) {
+				err = nil
+			}
 			if member != nil {
 				member, err = show(member)
 			}

@@ -54,6 +54,10 @@ func TestEveryInterfaceHasPostgreSQLsMeanings(t *testing.T) {
 		{"select max(d)::text from generate_series($1::date, $1::date + 1, '1 day') s(d)", "2026-12-14", "2026-12-15 00:00:00+00"},
 		{"select (['a', 'b'])[$1]", "2", "b"},
 		{"select (['a', 'b'])[$1]", "-1", "list_extract"},
+		{"select upper($1)", "éß", "Éß"},
+		{"select string_agg(x, $1) from (values ('a'), ('b')) v(x)", "-", "a-b"},
+		{"select array_to_string([true, false], $1)", "-", "t-f"},
+		{"select date_bin('1 day', timestamptz '2026-12-14 12:00Z', $1)::text", "2001-01-01 10:00", "2026-12-14 10:00:00+00"},
 		{"select substr('abc', $1)", "-1", "right(x, 2)"},
 		{"select format($1, 1, 2)", "%s of %s", "1 of 2"},
 		{"select date_part($1, time '10:30:05.25')::text", "second", "5.25"},
@@ -63,6 +67,16 @@ func TestEveryInterfaceHasPostgreSQLsMeanings(t *testing.T) {
 		_, got, err := firstCell(t, c, k.text, &k.argument)
 		if got != k.want && (len(k.want) < 5 || !strings.Contains(fmt.Sprint(err), k.want)) {
 			t.Errorf("%s with %s: %q, %v; want %s", k.text, k.argument, got, err, k.want)
+		}
+	}
+	for text, want := range map[string]string{
+		"select concat('x', 'a' <> all($1), 'a' = any($1))":             "x",
+		"select concat('x', 1.5 <> all($1), $1 is null or 1 = any($1))": "xt",
+		"select concat('x', 2 <> all($1::int[]))":                       "x",
+		"select string_agg(x, $1) from (values ('a'), ('b')) v(x)":      "ab",
+	} {
+		if _, got, err := firstCell(t, c, text, nil); got != want || err != nil {
+			t.Errorf("%s with null: %q, %v; want %s", text, got, err, want)
 		}
 	}
 	const text, wantedName = "select concat(x, '!') from (values (true), (null)) v(x) order by x desc", "concat(x, '!')"

@@ -539,6 +539,9 @@ func (m *model) open(moment time.Time) (open []row) {
 		left[id] = leftAfter(left[id], s)
 		stated := s.only("event side price kind time_in_force trigger")
 		maps.DeleteFunc(stated, func(_ string, value any) bool { return value == nil })
+		if s["client_order_id"] != nil && !s.is("client_order_id", 0) {
+			stated = stated.with(s.only("client_order_id client_order_text"))
+		}
 		switch s["event"] {
 		case "insert":
 			orders[id], first[id] = stated, s
@@ -562,6 +565,9 @@ func (m *model) open(moment time.Time) (open []row) {
 		isOpen := waits || mayRest && isComplete
 		if hasEnded || !isOpen {
 			continue
+		}
+		if o["client_order_id"] != nil {
+			first[id] = first[id].with(o.only("client_order_id client_order_text"))
 		}
 		open = append(open, first[id].with(o.only("side price")).with(left[id].only("volume quantity")).with(row{"waits": waits, "queued": queued[id]}))
 	}

@@ -9,6 +9,7 @@ import (
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
 
+	"github.com/countinghouse/countinghouse/lake/internal/dialect"
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 	"github.com/countinghouse/countinghouse/lake/tables"
 )
@@ -120,6 +121,10 @@ func (s *Statement) withNumbers(args []*string) (string, []*string, error) {
 	args, err := s.withTimes(args)
 	if err != nil {
 		return "", nil, err
+	}
+	if slices.Contains(args, nil) {
+		s = s.clone()
+		s.text, s.uncast = dialect.WithNullLists(s.text), dialect.WithNullLists(s.uncast)
 	}
 	types, integers := slices.Clone(s.types), make(map[int]bool)
 	for i, value := range args {

@@ -279,6 +279,30 @@ func TestOpenOrdersHaveTheirPlaceInTheQueue(t *testing.T) {
 	s.everywhere(replies{"select order_id from orders_at() order by queue_seq": "2; 3; 1"})
 }
 
+func TestOpenOrdersHaveTheLastStatedClientID(t *testing.T) {
+	long.Scenario(t)
+	s := openStore(t, "spot")
+	for id := range 4 {
+		s.send(fmt.Sprintf("order 'orderId': %d, 'clientOrderText': 'first', 'side': 'SIDE_BUY', 'price': '10', 'quantity': '5'", id+1))
+	}
+	s.send("amend 'orderId': 1, 'clientOrderText': 'second', 'quantity': '9'", "amend 'orderId': 1, 'quantity': '8'",
+		"amend 'orderId': 2, 'quantity': '4'", "amend 'orderId': 3, 'clientOrderId': 7, 'quantity': '4'",
+		"amend 'orderId': 4, 'clientOrderText': 'second', 'quantity': '9'", "order 'orderId': 4, 'side': 'SIDE_BUY', 'price': '10', 'quantity': '5'")
+	s.everywhere(replies{"select order_id, client_order_id from orders_at() order by 1": "1 second; 2 first; 3 7; 4"})
+}
+
+func TestOnlyDataThatIsJSONHasMembers(t *testing.T) {
+	long.Scenario(t)
+	s := openStore(t, "spot")
+	for i, data := range []string{`{"a": {"b": 1.10}}`, `{"a": 1} x`, "plain"} {
+		event := new(pb.Event)
+		must(0, protojson.Unmarshal(fmt.Appendf(nil, `{"instrument": "A", "trade": {"tradeId": %d, "price": "1", "quantity": "1", "takerSide": "SIDE_BUY"}}`, i+1), event))
+		event.Data = []byte(data)
+		must(s.engine.Publish(t.Context(), &pb.PublishRequest{Durable: true, Transactions: []*pb.Transaction{{Sequence: uint64(i + 1), Events: []*pb.Event{event}}}}))
+	}
+	s.everywhere(replies{"select trade_id, data->'a'->>'b', data->>'a' is null from trades order by 1": "1 1.10 false; 2 true; 3 true"})
+}
+
 func TestTheSearchPathFindsStoredTables(t *testing.T) {
 	t.Parallel()
 	for query, want := range map[string]string{

@@ -1,9 +1,11 @@
 package dialect
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 )
@@ -25,7 +27,21 @@ func (s *statement) cast(i int) {
 		}
 		return s.valueBefore(i)
 	}
+	whole := func() span {
+		if isCall {
+			return span{open - 1, s.ends[open]}
+		}
+		return span{value().first, typeEnd}
+	}
 	switch s.word(i + 1) {
+	case "real", "float4":
+		s.real(whole())
+	case "bytea":
+		if v := value(); !s.isConstant(v) {
+			s.wrap(v, "bytes")
+		}
+	case "bpchar":
+		s.refuse(errPadded)
 	case "time":
 		if v := value(); !s.isConstant(v) && !s.is(i+2, "with") {
 			s.wrap(v, "wall_clock")
@@ -36,15 +52,10 @@ func (s *statement) cast(i int) {
 	case "int", "integer", "smallint", "bigint", "int2", "int4", "int8":
 		s.wholeNumber(value())
 	case "text", "varchar", "character", "char":
-		v := value()
-		if s.mayBeCompound(v) {
+		if v := value(); s.mayBeCompound(v) {
 			s.wrap(v, "list_text")
 		}
-		whole := span{v.first, typeEnd}
-		if isCall {
-			whole = span{open - 1, s.ends[open]}
-		}
-		s.shorten(whole, span{i + 1, typeEnd})
+		s.shorten(whole(), span{i + 1, typeEnd})
 	}
 }
 
@@ -70,6 +81,8 @@ func (s *statement) typeEnd(first int) int {
 	return last
 }
 
+const errPadded = RefusalError("char(n) and bpchar are not supported\nWrite x::varchar(n) to shorten a text, rpad(x, n, ' ') to pad it too, or x::text.")
+
 // shorten applies the length of a type of text, which DuckDB ignores.
 func (s *statement) shorten(cast, sqlType span) {
 	isPadded := s.is(sqlType.first, "char", "character") && !s.is(sqlType.first+1, "varying")
@@ -83,7 +96,7 @@ func (s *statement) shorten(cast, sqlType span) {
 		return
 	}
 	if isPadded && length != "1" {
-		s.refuse(RefusalError("char(n) is not supported\nWrite x::varchar(n) to shorten a text, rpad(x, n, ' ') to pad it too, or x::text."))
+		s.refuse(errPadded)
 	}
 	s.enclose(cast, " left(", ", "+length+")")
 }
@@ -95,6 +108,42 @@ func (s *statement) floatType(i int) {
 	if isType && s.is(i, "float") && !s.is(i+1, "(") {
 		s.texts[i] = "float8"
 	}
+}
+
+// real rewrites a cast to that type. PostgreSQL widens it if it meets another kind of number, and DuckDB narrows the other.
+func (s *statement) real(cast span) {
+	outer := cast
+	if s.is(outer.first-1, "-") && !s.endsValue(outer.first-2) {
+		outer.first--
+	}
+	for s.is(outer.first-1, "(") && s.is(outer.last+1, ")") && !s.endsValue(outer.first-2) {
+		outer = span{outer.first - 1, outer.last + 1}
+	}
+	meets := func(words ...string) bool { return s.is(outer.first-1, words...) || s.is(outer.last+1, words...) }
+	isComputed, isCastAgain := meets("+", "-", "*", "/", "^"), s.is(outer.last+1, "::")
+	isCompared := meets("=", "<>", "!=", "<", ">", "<=", ">=")
+	isRounded := s.is(outer.first-2, "round") && s.is(outer.last+1, ")")
+	isShown := s.parents[outer.first] < 0 && s.isIn(outer.first, "select") && !meets("in", "between", "and", "then", "else", "when")
+	switch {
+	case isCastAgain, isComputed && s.reals > 1, !isComputed && !isCompared && !isRounded && !isShown:
+		s.refuse(RefusalError("a real would be computed with other digits than in PostgreSQL\nWrite float8, or numeric."))
+	case isComputed, isCompared:
+		s.wrap(cast, "double")
+	}
+}
+
+// typeNames has PostgreSQL's names for the types that DuckDB names differently.
+var typeNames = map[string]string{
+	"varchar": "text", "enum": "text", "blob": "bytea", "float": "real", "double": "double precision", `"null"`: "unknown", "struct": "record", "tuple": "record",
+	"decimal": "numeric", "hugeint": "numeric", "uhugeint": "numeric", "ubigint": "numeric", "uinteger": "bigint", "usmallint": "integer",
+	"tinyint": "smallint", "utinyint": "smallint", "time": "time without time zone", "timestamp": "timestamp without time zone",
+	"timestamp_s": "timestamp without time zone", "timestamp_ms": "timestamp without time zone", "timestamp_ns": "timestamp without time zone",
+}
+
+func typeName(sqlType string) (string, error) {
+	element := strings.TrimRight(sqlType, "[]")
+	name, _, _ := strings.Cut(strings.ToLower(element), "(")
+	return cmp.Or(typeNames[name], name) + sqlType[len(element):], nil
 }
 
 func (s *statement) round(call int) {
@@ -152,5 +201,23 @@ func (s *statement) hexBytes(i int) {
 	s.texts[i] = "from_hex('" + m[1] + "')"
 	if isTyped {
 		s.texts[i-1] = ""
+	}
+}
+
+// joinedBytes refuses bytes that || may join with a text, if the first || is at i. DuckDB would make a text of them in its own way.
+func (s *statement) joinedBytes(i int) {
+	if !s.hasBytes {
+		return
+	}
+	values := s.chainAt(i)
+	mayBeText := func(value span) bool { return !s.is(value.last, "bytea", "blob") && !s.isOurColumn(value, "data") }
+	if !slices.ContainsFunc(values, mayBeText) {
+		return
+	}
+	for _, value := range values {
+		isText := s.isConstant(value) && s.typeOf(s.at(value.first)) != "BLOB"
+		if !isText && !s.is(value.last+1, "->", "->>") {
+			s.wrap(value, "no_bytes")
+		}
 	}
 }

@@ -25,10 +25,10 @@ const (
 	standInPrefix = "internal_for_"
 )
 
-// Converters are the wrappers that are written in Go. Each takes a text and returns one.
+// Converters are the wrappers and stand-ins that are written in Go. Each takes a text and returns one.
 var Converters = map[string]func(string) (string, error){
 	wrapperPrefix + "moment": TimeText, wrapperPrefix + "zone": zoneText, wrapperPrefix + "unit": unitText, wrapperPrefix + "similar": similarPattern,
-	wrapperPrefix + "regexp": regexpText,
+	wrapperPrefix + "regexp": regexpText, wrapperPrefix + "type_name": typeName, wrapperPrefix + "capitals": capitals, standInPrefix + "reverse": reversed,
 }
 
 // StartFunction is the wrapper of integers that refuses a negative one as the start of a substring.
@@ -72,6 +72,7 @@ func (s *statement) rewriteAt(i int) {
 		s.rewriteKeyword(i)
 		s.rewriteCall(i)
 		s.wholeRow(i)
+		s.resultRow(i)
 	}
 }
 
@@ -81,7 +82,13 @@ func (s *statement) rewriteSymbol(i int) {
 		s.cast(i)
 	case "[":
 		s.subscript(i)
+		s.dimensions(i)
+	case "(":
+		s.resultRow(i)
+	case "*":
+		s.star(i)
 	case "||":
+		s.joinedBytes(i)
 		s.joinedLists(i)
 	case "~~", "!~~", "~~*", "!~~*":
 		s.like(i)
@@ -118,6 +125,7 @@ func (s *statement) rewriteCall(i int) {
 	switch s.at(i).Name() {
 	case "extract", "date_part", "datepart":
 		s.seconds(i)
+		s.finite(i)
 	case "format":
 		s.format(i)
 	case "concat", "concat_ws":
@@ -129,10 +137,12 @@ func (s *statement) rewriteCall(i int) {
 			s.texts[i] = standInPrefix + "array_cat"
 		}
 	case "string_agg", "array_agg":
+		s.separator(i)
 		s.sortDistinct(i)
 	case "split_part":
 		s.splitPart(i)
-	case "array_length", "string_to_array", "to_hex", "regexp_replace", "regexp_split_to_array", "regexp_split_to_table":
+	case "array_length", "string_to_array", "to_hex", "regexp_replace", "regexp_split_to_array", "regexp_split_to_table",
+		"array_to_string", "sha256", "upper", "reverse", "pg_typeof":
 		s.texts[i] = standInPrefix + s.at(i).Name()
 	case "substring", "substr":
 		s.substring(i)
@@ -140,6 +150,12 @@ func (s *statement) rewriteCall(i int) {
 		s.regexpMatches(i)
 	case "json_extract_path", "json_extract_path_text":
 		s.jsonPath(i)
+	case "json_each":
+		if len(s.arguments(i)) == 1 { // DuckDB's also takes a path
+			s.jsonPath(i)
+		}
+	case "json_object":
+		s.jsonObject(i)
 	case "generate_series":
 		s.seriesOfDates(i)
 		s.series(i)
@@ -169,6 +185,10 @@ func ColumnName(name string) string {
 			for j := s.arguments(i)[0].last + 1; j <= s.ends[i+1]; j++ {
 				s.tokens[j].Space, s.texts[j] = "", ""
 			}
+		case word == arrowFunctions["->"]:
+			s.texts[i], s.texts[s.arguments(i)[0].last+1] = "", " ->"
+		case word == arrowFunctions["->>"]:
+			s.texts[i], s.texts[s.arguments(i)[0].last+1] = "", " ->>"
 		default:
 			s.texts[i] = strings.TrimPrefix(s.texts[i], standInPrefix)
 		}

@@ -39,11 +39,30 @@ func TestMostStatementsStay(t *testing.T) {
 }
 
 func TestColumnsAreNamedAsWritten(t *testing.T) {
-	for _, name := range []string{"concat(a, concat_ws('internal_as_text(', b))", "format('%s', (a + 1))", "date_part('second', t)", "l[n]", "generate_series(a, b, c)"} {
+	for _, name := range []string{"concat(a, concat_ws('internal_as_text(', b))", "format('%s', (a + 1))", "date_part('second', t)", "l[n]", "upper(a)", "generate_series(a, b, c)"} {
 		text, err := rewritten(name)
 		if got := ColumnName(text); err != nil || text == name || strings.ReplaceAll(got, " ", "") != strings.ReplaceAll(name, " ", "") {
 			t.Errorf("%s became %s, and is named %s, %v", name, text, got, err)
 		}
+	}
+}
+
+func TestArrowsAreNamedAsDuckDBNamesThem(t *testing.T) {
+	text, err := rewritten("j->'a'->>'b'")
+	if got := strings.ReplaceAll(ColumnName(text), " ", ""); err != nil || got != "((j->'a')->>'b')" {
+		t.Error(got, err)
+	}
+}
+
+func TestOnlyWholeJSONHasMembers(t *testing.T) {
+	key, _ := ParseJSONKey("a", "VARCHAR")
+	for _, text := range []string{`{"a": 1`, `{"a": 1} x`, `{"a": 1,}`, `{"a": 1, "b": }`, "{\"a\": 1, \"b\": \"\xff\"}"} {
+		if member, err := key.Member([]byte(text)); member != nil || !errors.Is(err, ErrNoJSON) {
+			t.Errorf("%s: %s, %v", text, member, err)
+		}
+	}
+	if member, err := key.Member([]byte(` {"a": 1, "\u0061": 1.10 , "b": 2} `)); string(member) != "1.10" || err != nil {
+		t.Errorf("%s, %v", member, err)
 	}
 }
 

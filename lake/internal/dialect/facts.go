@@ -15,6 +15,8 @@ type facts struct {
 	hasLists     bool
 	hasBytes     bool
 	hasOuterJoin bool
+	hasInfinity  bool
+	reals        int             // how many casts and parameters have that type
 	addsRows     bool            // that are no table's, and so may have a null in any column
 	passesFloats bool            // a subquery may have a column that is a float in PostgreSQL
 	tables       map[string]bool // the names in FROM, in lower case
@@ -27,9 +29,13 @@ func (s *statement) findFacts(types []string) facts {
 		name := strings.ToLower(t.Name())
 		isListFunction := s.isCall(i) && (strings.Contains(name, "array") || strings.Contains(name, "list"))
 		f.hasLists = f.hasLists || isListFunction || t.Is("[") || strings.HasSuffix(f.typeOf(t), "[]")
-		f.hasBytes = f.hasBytes || slices.Contains([]string{"data", "bytea", "blob", "convert_to"}, name) || f.typeOf(t) == "BLOB"
+		f.hasBytes = f.hasBytes || slices.Contains([]string{"data", "bytea", "blob", "convert_to", "sha256"}, name) || f.typeOf(t) == "BLOB"
 		f.hasOuterJoin = f.hasOuterJoin || t.Is("join") && s.is(i-1, "left", "right", "full", "outer", "positional")
 		f.addsRows = f.addsRows || s.is(i, "rollup", "cube", "sets", "union", "values", "unnest", "pivot", "unpivot", "read_parquet")
+		f.hasInfinity = f.hasInfinity || t.Kind == sqltext.String && strings.HasSuffix(strings.ToLower(t.Text), "infinity'")
+		if s.is(i, "real", "float4") || f.typeOf(t) == "FLOAT" {
+			f.reals++
+		}
 		if f.makesFloat(t) && s.isPassedOn(i) {
 			f.passesFloats = true
 		}

@@ -5,13 +5,14 @@ package dialect
 import (
 	"bytes"
 	"encoding/json/jsontext"
+	"errors"
 	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
 )
 
-var arrowFunctions = map[string]string{"->": "json_extract_path", "->>": "json_extract_path_text"}
+var arrowFunctions = map[string]string{"->": standInPrefix + "arrow", "->>": standInPrefix + "text_arrow"}
 
 // arrows rewrites a chain such as data->'a'->>'b', whose first operator is at i.
 func (s *statement) arrows(i int) {
@@ -23,7 +24,9 @@ func (s *statement) arrows(i int) {
 	if isInChain || s.isPlainField(json, i) {
 		return
 	}
-	s.wrap(json, "json")
+	if !s.isOurColumn(json, "data") { // whose bytes are checked while they are read
+		s.wrap(json, "json")
+	}
 	for s.is(i, "->", "->>") {
 		key := i + 1
 		if s.is(key, "-") {
@@ -31,7 +34,7 @@ func (s *statement) arrows(i int) {
 		}
 		last := s.valueEnd(key)
 		s.texts[i] = ","
-		s.enclose(span{json.first, last}, " "+standInPrefix+arrowFunctions[s.at(i).Text]+"(", ")")
+		s.enclose(span{json.first, last}, " "+arrowFunctions[s.at(i).Text]+"(", ")")
 		i = last + 1
 	}
 }
@@ -43,81 +46,119 @@ func (s *statement) isPlainField(json span, operator int) bool {
 	return isName && s.is(operator, "->>") && s.isOurColumn(json, "fields") && !s.is(operator+2, "->", "->>")
 }
 
-// jsonPath rewrites a call of json_extract_path or json_extract_path_text.
+// jsonPath rewrites a call of json_extract_path, json_extract_path_text or json_each.
 func (s *statement) jsonPath(call int) {
 	s.texts[call] = standInPrefix + s.at(call).Name()
 	s.wrap(s.arguments(call)[0], "json")
 }
 
+// jsonObject refuses the form of json_object that takes an array of keys, and one of values.
+func (s *statement) jsonObject(call int) {
+	each := s.arguments(call)
+	if keys, _ := s.plainText(each[0]); len(each) == 2 && strings.HasPrefix(keys, "{") {
+		s.refuse(RefusalError("json_object takes no arrays\nWrite json_object('a', 1, 'b', 2)."))
+	}
+}
+
 // duckPath matches the keys that are paths in DuckDB.
 var duckPath = regexp.MustCompile(`^(/|\$($|[.[]))`)
 
-// JSONKey is the right side of -> or ->>.
+// JSONKey is the right side of -> or ->>. Only one goroutine may use it.
 type JSONKey struct {
 	name    string
 	place   int
 	isPlace bool
+
+	input   bytes.Buffer
+	decoder jsontext.Decoder
 }
 
 // ParseJSONKey takes a key's text and its SQL type.
-func ParseJSONKey(text, sqlType string) (JSONKey, error) {
+func ParseJSONKey(text, sqlType string) (*JSONKey, error) {
 	if place, err := strconv.Atoi(text); err == nil && strings.Contains(sqlType, "INT") {
-		return JSONKey{place: place, isPlace: true}, nil
+		return &JSONKey{place: place, isPlace: true}, nil
 	}
 	if sqlType != "VARCHAR" || duckPath.MatchString(text) {
-		return JSONKey{}, RefusalError(fmt.Sprintf("%.80q is no plain key of JSON\n"+
+		return nil, RefusalError(fmt.Sprintf("%.80q is no plain key of JSON\n"+
 			`Write json_extract_string(x, '$.a.b') for a path, and json_extract_string(x, '$."/a"') for a key that looks like one.`, text))
 	}
-	return JSONKey{name: text}, nil
+	return &JSONKey{name: text}, nil
 }
 
 const errQuotedPlace = RefusalError("a list in JSON has no keys\nWrite x->0 without quotes, or x->$1::int.")
 
-// Member returns the member of an object or a list as it is written, or nil. Of equal keys, the last one counts.
-func (k JSONKey) Member(json []byte) (jsontext.Value, error) {
-	d := jsontext.NewDecoder(bytes.NewBuffer(json), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
-	open, err := d.ReadToken()
-	if err != nil {
-		return nil, err
-	}
-	_, notNumber := strconv.Atoi(k.name)
-	switch kind := open.Kind(); {
-	case kind == '{' && !k.isPlace:
-		return k.ofObject(d)
-	case kind == '[' && k.isPlace:
-		return k.ofList(d)
-	case kind == '[' && notNumber == nil:
-		return nil, errQuotedPlace
-	}
-	return nil, nil
-}
+// ErrNoJSON means that some bytes are not one value of JSON.
+var ErrNoJSON = errors.New("a text is no strict JSON")
 
-func (k JSONKey) ofObject(d *jsontext.Decoder) (member jsontext.Value, err error) {
-	for d.PeekKind() != '}' {
-		name, err := d.ReadToken()
-		if err != nil {
-			return nil, err
-		}
-		isWanted := name.String() == k.name
-		value, err := d.ReadValue()
-		if err != nil {
-			return nil, err
-		}
-		if isWanted {
-			member = value.Clone()
-		}
+var lenient = jsontext.AllowDuplicateNames(true)
+
+// Member returns the member of an object or a list as it is written, or nil. Of equal keys, the last one counts.
+func (k *JSONKey) Member(json []byte) (member jsontext.Value, err error) {
+	d := &k.decoder
+	k.input = *bytes.NewBuffer(json)
+	d.Reset(&k.input, lenient)
+	switch kind := d.PeekKind(); {
+	case kind == '{' && !k.isPlace:
+		member, err = k.ofObject(json)
+	case kind == '[' && k.isPlace:
+		member, err = k.ofList(json)
+	case kind == '[' && isInteger(k.name):
+		return nil, errQuotedPlace
+	default:
+		return nil, nil
+	}
+	if err != nil {
+		return nil, ErrNoJSON
+	}
+	_, _ = d.ReadToken() // the closing bracket, which was peeked at
+	if rest := bytes.TrimLeft(json[d.InputOffset():], " \t\r\n"); len(rest) > 0 {
+		return nil, ErrNoJSON
 	}
 	return member, nil
 }
 
-func (k JSONKey) ofList(d *jsontext.Decoder) (jsontext.Value, error) {
-	var members []jsontext.Value
-	for d.PeekKind() != ']' {
-		value, err := d.ReadValue()
+func isInteger(text string) bool {
+	_, err := strconv.Atoi(text)
+	return err == nil
+}
+
+// next returns the next value as a part of the input, because the decoder only lends its own.
+func (k *JSONKey) next(json []byte) (jsontext.Value, error) {
+	value, err := k.decoder.ReadValue()
+	end := int(k.decoder.InputOffset())
+	return json[end-len(value) : end], err
+}
+
+func (k *JSONKey) ofObject(json []byte) (member jsontext.Value, err error) {
+	_, err = k.decoder.ReadToken()
+	for err == nil && k.decoder.PeekKind() != '}' {
+		name, err := k.decoder.ReadToken()
 		if err != nil {
 			return nil, err
 		}
-		members = append(members, value.Clone())
+		isWanted := name.String() == k.name
+		value, err := k.next(json)
+		if err != nil {
+			return nil, err
+		}
+		if isWanted {
+			member = value
+		}
+	}
+	return member, err
+}
+
+func (k *JSONKey) ofList(json []byte) (jsontext.Value, error) {
+	if _, err := k.decoder.ReadToken(); err != nil {
+		return nil, err
+	}
+	var members []jsontext.Value
+	for k.decoder.PeekKind() != ']' {
+		value, err := k.next(json)
+		if err != nil {
+			return nil, err
+		}
+		members = append(members, value)
 	}
 	place := k.place
 	if place < 0 {

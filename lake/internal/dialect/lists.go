@@ -26,27 +26,45 @@ func (s *statement) subscript(open int) {
 // joinedLists rewrites the values that are joined by ||, of which the first is at i. PostgreSQL skips a list that is
 // null, and DuckDB returns null.
 func (s *statement) joinedLists(i int) {
-	if !s.hasLists || !s.endsValue(i-1) {
+	if !s.hasLists {
 		return
 	}
-	first := s.valueBefore(i)
-	if s.is(first.first-1, "||") {
-		return
-	}
-	values := append([]span{first}, s.joinedValues(i+1)...)
+	values := s.chainAt(i)
 	switch {
 	case slices.ContainsFunc(values, func(value span) bool { return s.at(value.first).Kind == sqltext.String && value.len() == 1 }):
 	case slices.ContainsFunc(values, s.isListLiteral):
 		for _, value := range values[1:] {
 			s.texts[value.first-1] = ","
 		}
-		s.enclose(span{first.first, values[len(values)-1].last}, " list_concat(", ")")
+		s.enclose(span{values[0].first, values[len(values)-1].last}, " list_concat(", ")")
 	default:
 		for _, value := range values {
 			if !s.isConstant(value) {
 				s.wrap(value, "joined")
 			}
 		}
+	}
+}
+
+// chainAt returns the values that are joined by ||, or nil unless the first || is at i.
+func (s *statement) chainAt(i int) []span {
+	if !s.endsValue(i - 1) {
+		return nil
+	}
+	first := s.valueBefore(i)
+	if s.is(first.first-1, "||") {
+		return nil
+	}
+	return append([]span{first}, s.joinedValues(i+1)...)
+}
+
+// dimensions refuses PostgreSQL's ways to write an array of two dimensions. Its elements would be lists in DuckDB.
+func (s *statement) dimensions(open int) {
+	isInArray := s.is(open-1, "[") && s.is(open-2, "array") || s.is(open-1, "array") && s.is(open-2, "[") && s.is(open-3, "array")
+	isCollected := s.is(open-1, "array") && s.is(open-2, "(") && s.is(open-3, "array_agg") && s.is(s.ends[open]+1, ")", "order")
+	isType := s.is(open+1, "]") && s.is(open+2, "[") && s.is(open+3, "]")
+	if isInArray || isCollected || isType {
+		s.refuse(RefusalError("an array has one dimension\nWrite [[1, 2], [3, 4]] or list([a, b]) for a list of lists, and to_json(x) to make a text of it."))
 	}
 }
 
@@ -76,14 +94,48 @@ func (s *statement) series(call int) {
 
 // members rewrites the list of an ANY or ALL. If it is null, so is PostgreSQL's result, but DuckDB takes it for empty.
 func (s *statement) members(keyword int) {
-	if !s.isCall(keyword) || !s.is(keyword-1, "=", "<>", "!=", "<", ">", "<=", ">=") {
+	if list, isFound := s.listAt(keyword); isFound && !s.hasParameter(list) {
+		s.wrap(list, "members")
+	}
+}
+
+// WithNullLists does for lists with parameters what Rewrite does for the others. Their types must have been inferred.
+func WithNullLists(text string) string {
+	s := newStatement(sqltext.Tokens(text))
+	for i := range s.tokens {
+		if list, isFound := s.listAt(i); isFound && s.hasParameter(list) {
+			s.enclose(list, "coalesce(", ", [NULL])")
+		}
+	}
+	return s.String()
+}
+
+// listAt returns the list of the ANY or ALL at a token, if it may be null.
+func (s *statement) listAt(keyword int) (list span, isFound bool) {
+	isQuantifier := s.is(keyword, "any", "some", "all") && s.is(keyword-1, "=", "<>", "!=", "<", ">", "<=", ">=")
+	if !isQuantifier || !s.isCall(keyword) || s.err != nil {
+		return list, false
+	}
+	list = s.inside(keyword + 1)
+	isQuery := s.hasWord(list, "select", "from", "values")
+	return list, !isQuery && s.at(list.first).Kind != sqltext.String && !s.isListLiteral(list)
+}
+
+func (s *statement) hasParameter(p span) bool {
+	return s.has(p, func(i int) bool { return s.at(i).Kind == sqltext.Parameter })
+}
+
+// separator makes a separator of string_agg that is null an empty one. DuckDB's result would be null.
+func (s *statement) separator(call int) {
+	each := s.split(s.split(s.inside(call+1), "order")[0], ",")
+	if !s.is(call, "string_agg") || len(each) != 2 {
 		return
 	}
-	list := s.inside(keyword + 1)
-	isQuery := s.hasWord(list, "select", "from", "values")
-	isGiven := s.at(list.first).Kind == sqltext.String || s.has(list, func(i int) bool { return s.at(i).Kind == sqltext.Parameter })
-	if !isQuery && !isGiven && !s.isListLiteral(list) {
-		s.wrap(list, "members")
+	switch separator := each[1]; {
+	case separator.len() != 1:
+		s.wrap(separator, "separator")
+	case s.at(separator.first).Kind != sqltext.String: // sortDistinct may move this token
+		s.texts[separator.first] = " " + wrapperPrefix + "separator(" + s.texts[separator.first] + ")"
 	}
 }
 
@@ -101,7 +153,7 @@ func (s *statement) sortDistinct(call int) {
 	case s.is(whole.last+1, "over"): // only DuckDB takes it
 	case s.is(call, "array_agg"):
 		s.wrap(whole, "sorted")
-	case len(each) == 2 && s.isConstant(each[1]):
+	case len(each) == 2 && (s.isConstant(each[1]) || each[1].len() == 1 && s.is(each[1].first, "null")):
 		separator := each[1].first
 		s.unicodeEscapes(separator)
 		s.enclose(whole, " "+standInPrefix+"string_agg(", ", "+s.texts[separator]+")")

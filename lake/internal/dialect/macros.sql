@@ -7,7 +7,10 @@ CREATE OR REPLACE TEMP MACRO internal_as_time(x) AS CASE WHEN typeof(x) = 'VARCH
 CREATE OR REPLACE TEMP MACRO internal_for_date_part(part, x, unit) AS date_part('microseconds', x) * unit,
   (part, x) AS CASE WHEN regexp_full_match(part, '(?i)s(ec(ond)?s?)?') THEN date_part('microseconds', x) / 1000000
   WHEN regexp_full_match(part, '(?i)(m|milli)s(ec(ond)?s?)?') THEN date_part('microseconds', x) / 1000 ELSE date_part(part, x) END;
+CREATE OR REPLACE TEMP MACRO internal_as_finite(x) AS CASE WHEN suffix(CAST(x AS VARCHAR), 'infinity')
+  THEN error('a part of infinity is asked for' || chr(10) || 'Write CASE WHEN isfinite(x) THEN extract(year FROM x) END.') ELSE x END;
 
+CREATE OR REPLACE TEMP MACRO internal_as_double(x) AS CAST(x AS DOUBLE);
 CREATE OR REPLACE TEMP MACRO internal_as_number(x) AS nullif(x, 'NaN'::DOUBLE);
 CREATE OR REPLACE TEMP MACRO internal_as_even(x) AS CASE WHEN typeof(x) IN ('DOUBLE', 'FLOAT') THEN cast_to_type(internal_even(TRY_CAST(x AS DOUBLE)), coalesce(x, '')) ELSE x END;
 CREATE OR REPLACE TEMP MACRO internal_as_no_half(x) AS CASE WHEN typeof(x) IN ('DOUBLE', 'FLOAT') AND abs(TRY_CAST(x AS DOUBLE)) % 2 = 0.5
@@ -19,8 +22,21 @@ CREATE OR REPLACE TEMP MACRO internal_for_regexp_split_to_array(string, pattern,
 CREATE OR REPLACE TEMP MACRO internal_for_regexp_split_to_table(string, pattern, flags := '') AS unnest(internal_for_regexp_split_to_array(string, pattern, flags));
 
 CREATE OR REPLACE TEMP MACRO internal_as_json(x) AS internal_json(x);
-CREATE OR REPLACE TEMP MACRO internal_for_json_extract_path(x, member) AS CAST(internal_json_member(CAST(x AS VARCHAR), CAST(member AS VARCHAR), typeof(member)) AS JSON);
-CREATE OR REPLACE TEMP MACRO internal_for_json_extract_path_text(x, member) AS internal_json_member_text(CAST(x AS VARCHAR), CAST(member AS VARCHAR), typeof(member));
+CREATE OR REPLACE TEMP MACRO internal_for_arrow(x, member) AS CAST(internal_json_member(x, CAST(member AS VARCHAR), typeof(member)) AS JSON);
+CREATE OR REPLACE TEMP MACRO internal_for_text_arrow(x, member) AS internal_json_member_text(x, CAST(member AS VARCHAR), typeof(member));
+CREATE OR REPLACE TEMP MACRO internal_for_json_extract_path(x, member) AS internal_for_arrow(x, member);
+CREATE OR REPLACE TEMP MACRO internal_for_json_extract_path_text(x, member) AS internal_for_text_arrow(x, member);
+CREATE OR REPLACE TEMP MACRO internal_for_json_each(x) AS TABLE
+  SELECT #key AS key, CASE WHEN #type IN ('DOUBLE', 'OBJECT', 'ARRAY') THEN internal_for_arrow(x, #key) ELSE #value END AS value
+  FROM json_each(x) #each(#key, #value, #type) WHERE json_type(x) = 'OBJECT' OR error('json_each takes an object' || chr(10) || 'Write json_each(x, ''$'') for a list.');
+
+CREATE OR REPLACE TEMP MACRO internal_as_bytes(x) AS
+  CASE WHEN typeof(x) = 'VARCHAR' AND prefix(CAST(x AS VARCHAR), '\x') THEN from_hex(substr(CAST(x AS VARCHAR), 3)) ELSE CAST(x AS BLOB) END;
+CREATE OR REPLACE TEMP MACRO internal_as_no_bytes(x) AS CASE WHEN typeof(x) = 'BLOB'
+  THEN error('|| may join bytes with a text' || chr(10) || 'Write convert_from(x, ''UTF8'') for a text, or end each part with ::bytea.') ELSE x END;
+CREATE OR REPLACE TEMP MACRO internal_for_sha256(x) AS from_hex(sha256(x));
+CREATE OR REPLACE TEMP MACRO internal_for_upper(x) AS CASE WHEN strpos(x, 'ß') > 0 THEN internal_as_capitals(x) ELSE upper(x) END;
+CREATE OR REPLACE TEMP MACRO internal_for_pg_typeof(x) AS internal_as_type_name(typeof(x));
 
 CREATE OR REPLACE TEMP MACRO internal_as_varchar(x) AS CAST(x AS VARCHAR);
 CREATE OR REPLACE TEMP MACRO internal_array_text(texts) AS '{' || array_to_string(list_transform(texts, lambda #text: CASE WHEN #text IS NULL THEN 'NULL'
@@ -36,6 +52,9 @@ CREATE OR REPLACE TEMP MACRO internal_as_any_text(x) AS CASE WHEN typeof(x) = 'B
 CREATE OR REPLACE TEMP MACRO internal_as_rows(x) AS unnest(x);
 CREATE OR REPLACE TEMP MACRO internal_as_sorted(x) AS list_sort(x);
 CREATE OR REPLACE TEMP MACRO internal_for_string_agg(x, separator) AS list_aggregate(list_sort(x), 'string_agg', separator);
+CREATE OR REPLACE TEMP MACRO internal_as_separator(x) AS coalesce(x, '');
+CREATE OR REPLACE TEMP MACRO internal_for_array_to_string(list, separator) AS
+  CASE WHEN list IS NOT NULL AND separator IS NOT NULL THEN coalesce(list_aggregate([internal_as_text(#x) FOR #x IN list], 'string_agg', separator), '') END;
 CREATE OR REPLACE TEMP MACRO internal_as_members(x) AS coalesce(x, [NULL]);
 CREATE OR REPLACE TEMP MACRO internal_as_place(x) AS CASE WHEN contains(typeof(x), 'INT') AND TRY_CAST(x AS BIGINT) < 0
   THEN error('a subscript is negative' || chr(10) || 'To count from the end, write list_extract(x, -1) or list_slice(x, -2, -1).') ELSE x END;
@@ -54,7 +73,8 @@ CREATE OR REPLACE TEMP MACRO internal_for_to_hex(number) AS lower(CASE WHEN type
 
 -- Functions that DuckDB lacks.
 CREATE OR REPLACE TEMP MACRO btrim(string) AS trim(string), (string, letters) AS trim(string, letters);
-CREATE OR REPLACE TEMP MACRO date_bin(width, moment, origin) AS time_bucket(width::INTERVAL, internal_as_zoned(moment), cast_to_type(origin, internal_as_zoned(moment)));
+CREATE OR REPLACE TEMP MACRO internal_binned(moment, origin) AS internal_as_bound(moment, replace_type(coalesce(origin, origin), NULL::VARCHAR, NULL::TIMESTAMPTZ));
+CREATE OR REPLACE TEMP MACRO date_bin(width, moment, origin) AS time_bucket(width::INTERVAL, internal_binned(moment, origin), cast_to_type(origin, internal_binned(moment, origin)));
 CREATE OR REPLACE TEMP MACRO statement_timestamp() AS now();
 CREATE OR REPLACE TEMP MACRO internal_utf8(encoding) AS CASE WHEN regexp_full_match(encoding, '(?i)utf-?8|unicode') THEN true ELSE error('the only encoding is UTF8') END;
 CREATE OR REPLACE TEMP MACRO convert_from(bytes, encoding) AS CASE WHEN internal_utf8(encoding) THEN decode(bytes) END;

@@ -136,3 +136,13 @@ func (s *statement) membership(left row, depth int) (text string, last int, isFo
 	}
 	return text, last, true
 }
+
+// resultRow refuses a row that begins at i and is a column of the result. It would be a JSON object whose keys are all empty.
+func (s *statement) resultRow(i int) {
+	if s.parents[i] >= 0 || !s.isIn(i, "select") || !s.is(i-1, "select", "distinct", ",") {
+		return
+	}
+	if r, isRow := s.rowAt(i); isRow && (r.last == len(s.tokens)-1 || s.is(r.last+1, ",", "as", "from", ";")) {
+		s.refuse(RefusalError("a row is a column of the result\nWrite its fields without the brackets, or json_array(a, b)."))
+	}
+}

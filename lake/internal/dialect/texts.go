@@ -3,6 +3,7 @@ package dialect
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -174,4 +175,14 @@ func (s *statement) format(call int) {
 			s.wrap(argument, "varchar")
 		}
 	}
+}
+
+// capitals keeps an ß, of which DuckDB makes ẞ.
+func capitals(text string) (string, error) { return strings.ToUpper(text), nil }
+
+// reversed moves each character alone. DuckDB keeps an accent behind its letter.
+func reversed(text string) (string, error) {
+	characters := []rune(text)
+	slices.Reverse(characters)
+	return string(characters), nil
 }

@@ -261,6 +261,13 @@ func (s *statement) seconds(call int) {
 	s.texts[part], s.texts[part+1], s.texts[s.ends[call+1]] = quote(strings.Trim(m[0], "'")), ",", ", "+unit+")"
 }
 
+// finite refuses a part of infinity, which is null in DuckDB. The time is the last argument of the call.
+func (s *statement) finite(call int) {
+	if each := s.split(s.inside(call+1), ",", "from"); s.hasInfinity && len(each) == 2 && !s.isConstant(each[1]) {
+		s.wrap(each[1], "finite")
+	}
+}
+
 // presents has the keywords for the present, with the type of each.
 var presents = map[string]string{"current_timestamp": "TIMESTAMPTZ", "current_date": "DATE", "localtimestamp": "TIMESTAMP", "localtime": "TIME"}
 

@@ -76,6 +76,22 @@ trim(x), ltrim(x), rtrim(x), btrim(x), trim(both from x), trim(leading from x), 
 * from generate_series(date '2026-12-14', date '2026-12-15', '1 day') a, generate_series('2026-12-14'::date, '2026-12-14', '1 day') b
 generate_series(d, d + interval '1 day', '1 day'), generate_series(d - interval '1 day', d, '1 day'), generate_series(min(d), max(d) + 1, '1 day'), generate_series(1, 3, length('ab')) from (values (date '2026-12-14')) v(d) group by d
 d at time zone 'Asia/Tokyo', timezone('Asia/Tokyo', d), d::timestamp at time zone 'UTC' at time zone 'Asia/Tokyo', date_bin('1 day', d, timestamptz '2001-01-01 10:00Z') from (values (date '2026-12-14')) v(d)
+* from json_each('{"a": 1.10, "b": "x", "c": [0.10], "d": null, "e": 12345678901234567.891}')
+n, e.* from (values (1, '{"a": 1.10}'::json), (2, null), (3, '{}')) v(n, x), json_each(x) e
+sha256('a'), sha256(convert_to('é', 'UTF8')), upper('straße ẞ'), upper(null), reverse(E'e\u0301a\r\n')
+upper(x), count(*) from (values ('ß'), ('a'), ('A')) v(x) group by upper(x) order by 2
+0.1::real * 3, 0.5 as half
+0.1::real = 0.1, 0.1 < ('0.1'::float4), 0.1::real, -0.1::real, cast(0.1 as real) as x
+pg_typeof(1.5), pg_typeof('a'::text), pg_typeof(1::float8), pg_typeof(array[1.5]), pg_typeof(localtimestamp), pg_typeof(now()), pg_typeof(''::bytea), pg_typeof(null), pg_typeof(1)
+x::bytea, x::bytea || '\x00'::bytea, convert_from(x::bytea, 'UTF8') || 'c' from (values ('\x4142'), ('ab'), (null)) v(x)
+string_agg(x, null), string_agg(x, null order by x desc), string_agg(distinct x, null), string_agg(x, null::text), string_agg(x, chr(45)) from (values ('b'), ('a')) v(x)
+array_to_string(array[true, null, false], ','), array_to_string(array[null]::int[], ','), array_to_string(array[1], null)
+date_bin('1 day', date '2026-12-14', timestamp '2001-01-01 10:00'), date_bin('7 days', date '2026-12-14', date '2001-01-01'), date_bin('1 day', date '2026-12-14', '2001-01-01 10:00')
+extract(year from least(x, 'infinity')), extract(second from x) from (values (timestamp '2026-12-14 10:30:05.25')) v(x)
+* from (values ('a', 1)) a(y, x) join (values (1, 'b')) b(x, z) using (x)
+*, 2 * 3 from (values ('a', 1, 2)) a(y, x, w) full join (values (3, 'b', 2)) b(x, z, w) using (w, x) left join (values (2, 3, 'c')) c(w, x, u) using (w, x) order by 2
+* from (select * from ((values ('a', 1)) a(y, x) join (select 1 as x) b using (x))) t join (values (1)) c(n) on n in (1, 2) union all select 2, 'b', 3
+* from (values (1)) a(x) join (values (1)) b(x) using (x)
 -- ambiguous
 'abc' similar to 'a.c' -- regexp_full_match
 timestamptz '2026-07-14 10:30Z' at time zone 'CET' -- Europe/Brussels
@@ -135,6 +151,21 @@ json_agg(x) ->> 1 from (values (1), (2)) v(x)
 encode('ab'::bytea, 'hex')
 to_char(12, 'RN')
 to_date('2461389', 'J')
+json_object('{a}', '{1}') -- json_object('a'
+1.1::real * 1.1::real -- float8
+1.23456789::real::numeric -- float8
+sum(x) from (select 1.1::real) v(x) -- float8
+'a '::bpchar = 'a' -- x::text
+'x'::text || 'ab'::bytea -- convert_from
+x || 'c' from (values ('ab'::bytea)) v(x) -- convert_from
+extract(year from timestamp 'infinity') -- isfinite
+unnest(array[array[1, 2], array[3, 4]]) -- list of lists
+(array_agg(array[1, 2]))[1] -- list of lists
+('{{1,2}}'::int[][])[1] -- list of lists
+row(1, 'a b') -- json_array
+distinct (1, 2) as r -- json_array
+* from (values ('a', 1)) a(y, x) natural join (values (1, 'b')) b(x, z) -- a.*
+* from (values (0)) c(n), (values ('a', 1)) a(y, x) join (values (1, 'b')) b(x, z) using (x) -- a.*
 -- fail
 1 / 0 -- nullif
 1.0 / 0 -- nullif
