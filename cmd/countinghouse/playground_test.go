@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -37,7 +38,8 @@ func startLine(t *testing.T, args ...string) *commandLine {
 	root.SetOut(out)
 	root.SetErr(io.Discard)
 	root.SetArgs(args)
-	c := &commandLine{t: t, printed: json.NewDecoder(printed), interrupt: interrupt, ended: make(chan error, 1)}
+	whole := bufio.NewReaderSize(printed, 1<<20) // a decoder may leave the line's end, for which the program would wait
+	c := &commandLine{t: t, printed: json.NewDecoder(whole), interrupt: interrupt, ended: make(chan error, 1)}
 	go func() {
 		err := program.Execute(ctx, root)
 		out.CloseWithError(err)

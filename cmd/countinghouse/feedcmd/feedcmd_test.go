@@ -1,6 +1,7 @@
 package feedcmd
 
 import (
+	"bufio"
 	"encoding/json"
 	"io"
 	"log/slog"
@@ -37,7 +38,8 @@ func start(t *testing.T, entries []clusters.Cluster, args ...string) (at address
 	cmd.SetErr(io.Discard)
 	go func() { out.CloseWithError(cmd.ExecuteContext(t.Context())) }()
 	t.Cleanup(func() { io.Copy(io.Discard, printed) })
-	if err := json.NewDecoder(printed).Decode(&at); err != nil {
+	whole := bufio.NewReaderSize(printed, 1<<20) // a decoder may leave the line's end, for which the server would wait
+	if err := json.NewDecoder(whole).Decode(&at); err != nil {
 		t.Fatal(err)
 	}
 	return at
