@@ -61,24 +61,24 @@ func roundAll[T int32 | int64](values []float64, results []T, limit float64) boo
 
 // caster returns the function that casts the value of a row, which is not null.
 func caster(values, results *Vector, out bindings.Vector, rows int) func(row int) error {
-	switch to := results.Type; {
-	case to.ID == floatType.ID:
+	switch to := results.Type; to.ID {
+	case floatType.ID:
 		return func(row int) error {
 			Slice[float64](results, rows)[row] = values.exactNumber(row).Float()
 			return nil
 		}
-	case to.ID == operandType.ID:
+	case operandType.ID:
 		return func(row int) error {
 			Slice[floats.Number](results, rows)[row] = values.exactNumber(row)
 			return nil
 		}
-	case to.ID == bindings.TypeDecimal:
+	case bindings.TypeDecimal:
 		return func(row int) error {
 			high, low, err := floats.Decimal(At[float64](values, row), int(to.Width), int(to.Scale))
 			results.store(row, Int128{Low: low, High: high})
 			return err
 		}
-	case to.ID == textType.ID:
+	case textType.ID:
 		var text []byte
 		return func(row int) error {
 			text = AppendText(text[:0], values, row)

@@ -96,7 +96,8 @@ func (want replies) check(t *testing.T, source string, c *Conn) {
 	for query, rows := range want {
 		reason, isRefused := strings.CutPrefix(rows, "refused: ")
 		got := firstText(t.Context(), c, nil, "select coalesce(string_agg(concat_ws(' ', *columns(*)), '; '), '') from ("+query+")")
-		if got != rows && !(isRefused && strings.Contains(got, reason)) {
+		hasReason := isRefused && strings.Contains(got, reason)
+		if got != rows && !hasReason {
 			t.Errorf("%s: %s:\n got %s\nwant %s", source, query, got, rows)
 		}
 	}

@@ -86,7 +86,7 @@ const errPadded = RefusalError("char(n) and bpchar are not supported\nWrite x::v
 // shorten applies the length of a type of text, which DuckDB ignores.
 func (s *statement) shorten(cast, sqlType span) {
 	isPadded := s.is(sqlType.first, "char", "character") && !s.is(sqlType.first+1, "varying")
-	length := ""
+	var length string
 	switch {
 	case s.is(sqlType.last, ")"):
 		length = s.at(sqlType.last - 1).Text
