@@ -1522,7 +1522,7 @@ type OrderState struct {
 	OrderId    string                 `protobuf:"bytes,1,opt,name=order_id,json=orderId,proto3" json:"order_id,omitempty"`
 	Instrument string                 `protobuf:"bytes,2,opt,name=instrument,proto3" json:"instrument,omitempty"`
 	Account    string                 `protobuf:"bytes,3,opt,name=account,proto3" json:"account,omitempty"`
-	// The exchange's amends may change it.
+	// An amend may change it.
 	ClientOrderId string `protobuf:"bytes,4,opt,name=client_order_id,json=clientOrderId,proto3" json:"client_order_id,omitempty"`
 	Side          Side   `protobuf:"varint,5,opt,name=side,proto3,enum=countinghouse.feed.v1.Side" json:"side,omitempty"`
 	Price         string `protobuf:"bytes,6,opt,name=price,proto3" json:"price,omitempty"`

@@ -248,7 +248,7 @@ func (t *applying) order(i int) error {
 	}
 	r := t.records[i]
 	ids := r.OrderInsert() // they lie there in all of these types
-	c := change{step: steps[r.Type], renames: !t.isForeign, display: unstated, entry: Entry{
+	c := change{step: steps[r.Type], omitsClientText: !t.isForeign, display: unstated, entry: Entry{
 		book: t.book(r.Instrument), ID: ID{Number: ids.OrderID}, GlobalSeq: r.GlobalSeq, Time: r.Time, TriggerPrice: unstated,
 	}}
 	if r.Type.IsDecimalOrder() {

@@ -32,7 +32,7 @@ func Lives(id uint64, lot string, events []*feedpb.Event) []*feedpb.OrderState {
 	isExchange := false
 	for _, e := range events {
 		b.name = cmp.Or(b.name, e.Instrument)
-		c := change{entry: Entry{book: b, GlobalSeq: e.GlobalSeq, Time: e.Time, TriggerPrice: unstated}, size: unstated, display: unstated, inLots: !e.AsSent}
+		c := change{entry: Entry{book: b, GlobalSeq: e.GlobalSeq, Time: e.Time, TriggerPrice: unstated}, size: unstated, display: unstated, inLots: !e.AsSent, omitsClientText: isExchange}
 		switch body := e.Body.(type) {
 		case *feedpb.Event_Order:
 			isExchange = body.Order.FrozenFee != "" // only it states that
@@ -41,7 +41,7 @@ func Lives(id uint64, lot string, events []*feedpb.Event) []*feedpb.OrderState {
 			apply(c.setOrder(trigger, e, body.Trigger))
 		case *feedpb.Event_Amend:
 			c.setEvent(amend, e, body.Amend)
-			c.keepsPriority, c.renames = body.Amend.KeptPriority, isExchange
+			c.keepsPriority = body.Amend.KeptPriority
 			apply(&c)
 		case *feedpb.Event_Cancel:
 			c.setEvent(cancel, e, body.Cancel)

@@ -82,7 +82,7 @@ type change struct {
 	side                 record.Side
 	inLots               bool // size and display count lots
 	keepsPriority        bool // of an amend
-	renames              bool // the order takes the event's client id
+	omitsClientText      bool // our exchange states the text of a client's id only when that changes
 	takesSlice           bool // a fill comes off the visible slice of an iceberg of our exchange
 }
 
@@ -165,7 +165,8 @@ func (o *Order) restate(c *change, size Fixed) {
 	if keepsPlace := c.keepsPriority || c.step == carry; !keepsPlace {
 		o.QueueSeq, o.Sliced = e.GlobalSeq, 0
 	}
-	if c.renames && e.Client.Number != o.Client.Number {
+	keepsClient := e.Client.Number == 0 || c.omitsClientText && e.Client.Number == o.Client.Number
+	if !keepsClient && e.Client != o.Client {
 		o.Entry = new(*o.Entry)
 		o.Client = e.Client
 	}

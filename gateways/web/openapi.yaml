@@ -2392,7 +2392,7 @@ components:
                     type: string
                 clientOrderId:
                     type: string
-                    description: The exchange's amends may change it.
+                    description: An amend may change it.
                 side:
                     enum:
                         - SIDE_UNSPECIFIED

@@ -24,14 +24,20 @@ import (
 type Stored struct {
 	Through uint64
 	Latest  int64  // see present.State
+	Size    int    // likewise
 	branch  string // the id of its history
 }
 
-const nameFormat = "%020d_%d_%s"
+const nameFormat = "%020d_%d_%d_%s"
 
-func storedOf(s *present.State) Stored { return Stored{s.Through(), s.Latest, s.History.ID()} }
+func storedOf(s *present.State) Stored { return Stored{s.Through(), s.Latest, s.Size(), s.History.ID()} }
 
-func (s Stored) name() string { return fmt.Sprintf(nameFormat, s.Through, s.Latest, s.branch) }
+func (s Stored) name() string { return fmt.Sprintf(nameFormat, s.Through, s.Latest, s.Size, s.branch) }
+
+// names leaves out the size, which is only an estimate.
+func (s Stored) names(state *present.State) bool {
+	return s.Through == state.Through() && s.Latest == state.Latest && s.branch == state.History.ID()
+}
 
 // IsOf reports whether a history has all of the checkpoint's records. A restore that forks before its end has others.
 func (s Stored) IsOf(history lineage.Name) bool {
@@ -48,7 +54,7 @@ func List(ctx context.Context, l *warehouse.Lake) (all []Stored, err error) {
 	names, err := l.Presents(ctx)
 	for _, name := range names {
 		var s Stored
-		_, malformed := fmt.Sscanf(name, "%d_%d_%s", &s.Through, &s.Latest, &s.branch)
+		_, malformed := fmt.Sscanf(name, "%d_%d_%d_%s", &s.Through, &s.Latest, &s.Size, &s.branch)
 		if malformed == nil && s.name() == name {
 			all = append(all, s)
 		}
@@ -65,7 +71,7 @@ func (s Stored) Load(ctx context.Context, l *warehouse.Lake) (*present.State, []
 		return nil, nil, err
 	}
 	state, err := present.Parse(content)
-	if err == nil && storedOf(state) != s {
+	if err == nil && !s.names(state) {
 		err = fmt.Errorf("%w: it has another checkpoint than its name says", record.ErrCorrupt)
 	}
 	if err != nil {

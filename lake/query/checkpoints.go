@@ -27,6 +27,9 @@ const (
 	checkpointKeptFor = time.Minute
 	// statementCheckpointsMax bounds the checkpoints that one statement loads. Its other times begin from the best of those.
 	statementCheckpointsMax = 3
+	// An entry of a checkpoint takes DuckDB as long as entryRecords records. That matters only beyond fewEntries.
+	entryRecords = 6
+	fewEntries   = 1 << 16
 )
 
 // checkpoint is a loaded checkpoint. It does not change.
@@ -198,7 +201,8 @@ func (r *reading) chooseCheckpoint(fits func(presents.Stored) bool) *checkpoint 
 	if ch.loaded == nil && c.of.Lake != nil {
 		ch.loaded = make(map[uint64]*checkpoint)
 		for _, s := range c.of.listCheckpoints(r.ctx) {
-			if s.Through <= c.through && s.IsOf(c.history) {
+			savesTime := s.Size < fewEntries || uint64(s.Size)*entryRecords < s.Through
+			if savesTime && s.Through <= c.through && s.IsOf(c.history) {
 				ch.usable = append(ch.usable, s)
 			}
 		}

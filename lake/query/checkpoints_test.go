@@ -133,7 +133,7 @@ func (f *folding) checkFold(instruments []string) {
 	must(shardhistory.Of(f.shards).Follow(f.state.Through()).Read(f.t.Context(), func(t shardhistory.Transactions) error { return f.state.Apply(t.Records) }))
 	loaded := must(present.Parse(f.state.Checkpoint()))
 	loaded.Index()
-	const ofOrders = `select instrument, order_id::text, account::text, side, price, remaining_quantity, kind, time_in_force, trigger_price, waits, global_seq, queue_seq, time
+	const ofOrders = `select instrument, order_id::text, account::text, client_order_id::text, side, price, remaining_quantity, kind, time_in_force, trigger_price, waits, global_seq, queue_seq, time
 		from orders_at(waiting := true)`
 	answers := map[string][]string{}
 	sql := func(query string) []string {
@@ -177,7 +177,7 @@ func numberIn(text string) any {
 func linesOf(state *present.State) (orders, listed, balances, positions []string) {
 	all := present.Viewer{All: true}
 	ofOrder := func(o *feedpb.OrderState) string {
-		return lineOf(o.Instrument, o.OrderId, orNull(o.Account), word(record.Side(o.Side)), numberIn(o.Price), numberIn(o.RemainingQuantity), word(record.Kind(o.Kind)),
+		return lineOf(o.Instrument, o.OrderId, orNull(o.Account), orNull(o.ClientOrderId), word(record.Side(o.Side)), numberIn(o.Price), numberIn(o.RemainingQuantity), word(record.Kind(o.Kind)),
 			word(record.TimeInForce(o.TimeInForce)), numberIn(o.TriggerPrice), o.Status == present.Waiting, o.GlobalSeq, orNull(o.QueueSeq), time.Unix(0, o.Time))
 	}
 	accounts := map[string]bool{}

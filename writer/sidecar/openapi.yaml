@@ -1358,7 +1358,7 @@ components:
                     type: string
                 clientOrderId:
                     type: string
-                    description: The exchange's amends may change it.
+                    description: An amend may change it.
                 side:
                     enum:
                         - SIDE_UNSPECIFIED
