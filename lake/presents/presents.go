@@ -30,7 +30,9 @@ type Stored struct {
 
 const nameFormat = "%020d_%d_%d_%s"
 
-func storedOf(s *present.State) Stored { return Stored{s.Through(), s.Latest, s.Size(), s.History.ID()} }
+func storedOf(s *present.State) Stored {
+	return Stored{s.Through(), s.Latest, s.Size(), s.History.ID()}
+}
 
 func (s Stored) name() string { return fmt.Sprintf(nameFormat, s.Through, s.Latest, s.Size, s.branch) }
 
