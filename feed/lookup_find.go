@@ -84,7 +84,7 @@ func newestFirst(all [][]record.Record) [][]record.Record {
 // find makes one search. Unless the source spares the lake, no event after the floor is missing.
 func (l *looking) find(ctx context.Context, query *storagepb.FindQuery) (*hits, error) {
 	if l.hasEnded() {
-		return l.findInLake(ctx, &lakepb.FindRequest{Query: query})
+		return l.findInLake(ctx, &lakeSearch{query: query})
 	}
 	h, err := l.findInShards(ctx, query)
 	if err != nil || l.sparesLake {
@@ -102,7 +102,7 @@ func (l *looking) find(ctx context.Context, query *storagepb.FindQuery) (*hits, 
 	}
 	rest := proto.CloneOf(query)
 	rest.After, rest.Limit = max(h.floor, query.After), query.Limit-uint32(len(h.events))
-	older, err := l.findInLake(ctx, &lakepb.FindRequest{Query: rest, Through: trimmed})
+	older, err := l.findInLake(ctx, &lakeSearch{query: rest, through: trimmed})
 	if err != nil {
 		return nil, err
 	}
@@ -128,17 +128,31 @@ func (s Source) askShards(ctx context.Context, query *storagepb.FindQuery) (*cli
 	return s.Storage.Find(ctx, query)
 }
 
-func (l *looking) findInLake(ctx context.Context, req *lakepb.FindRequest) (*hits, error) {
+// lakeSearch is a lakepb.FindRequest.
+type lakeSearch struct {
+	query   *storagepb.FindQuery
+	moreIDs []uint64
+	through uint64
+}
+
+func (l *looking) findInLake(ctx context.Context, search *lakeSearch) (*hits, error) {
+	query, err := proto.Marshal(search.query)
+	if err != nil {
+		return nil, err
+	}
 	var answer *lakepb.FindResponse
-	err := l.callLake(ctx, func(ctx context.Context, lake lakepb.LakeClient, name *lakepb.LakeName) (err error) {
-		req.Lake = name
-		answer, err = lake.Find(ctx, req)
-		return err
+	found := new(storagepb.Findings)
+	err = l.callLake(ctx, func(ctx context.Context, lake lakepb.LakeClient, name *lakepb.LakeName) (err error) {
+		answer, err = lake.Find(ctx, &lakepb.FindRequest{Lake: name, Query: query, MoreIds: search.moreIDs, Through: search.through})
+		if err != nil {
+			return err
+		}
+		return proto.Unmarshal(answer.Findings, found)
 	})
 	if err != nil {
 		return nil, err
 	}
-	h, err := hitsOf(answer.Findings)
+	h, err := hitsOf(found)
 	if err != nil {
 		return nil, err
 	}

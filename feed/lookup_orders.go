@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/countinghouse/countinghouse/feed/lakepb"
 	"github.com/countinghouse/countinghouse/feed/present"
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/record"
@@ -183,7 +182,7 @@ func (l *looking) livesOf(ctx context.Context, after map[orderKey]uint64) ([]lif
 
 // eventsOfOrders asks the shards for each order, and then the lake for all at once. It may return other events too.
 func (l *looking) eventsOfOrders(ctx context.Context, after map[orderKey]uint64) (events [][]record.Record, _ error) {
-	inLake := &lakepb.FindRequest{Query: &storagepb.FindQuery{Sought: finding.Order, After: never, IsExchange: l.known.isExchange()}}
+	inLake := &lakeSearch{query: &storagepb.FindQuery{Sought: finding.Order, After: never, IsExchange: l.known.isExchange()}}
 	var older []uint64
 	for key, from := range after {
 		needsLake := l.hasEnded()
@@ -192,10 +191,10 @@ func (l *looking) eventsOfOrders(ctx context.Context, after map[orderKey]uint64)
 			if err != nil {
 				return nil, err
 			}
-			events, needsLake, inLake.Through = append(events, own...), trimmed > from, max(inLake.Through, trimmed)
+			events, needsLake, inLake.through = append(events, own...), trimmed > from, max(inLake.through, trimmed)
 		}
 		if needsLake {
-			older, inLake.Query.After = append(older, key.id), min(inLake.Query.After, from)
+			older, inLake.query.After = append(older, key.id), min(inLake.query.After, from)
 		}
 		if len(events) > pageOrderEventsMax {
 			return nil, errTooManyEvents
@@ -203,8 +202,8 @@ func (l *looking) eventsOfOrders(ctx context.Context, after map[orderKey]uint64)
 	}
 	var trimmed [][]record.Record
 	for ids := range slices.Chunk(older, finding.LimitMax) {
-		inLake.Query.Id, inLake.MoreIds = ids[0], ids[1:]
-		more, err := allPages(inLake.Query, func() (*hits, error) { return l.findInLake(ctx, inLake) })
+		inLake.query.Id, inLake.moreIDs = ids[0], ids[1:]
+		more, err := allPages(inLake.query, func() (*hits, error) { return l.findInLake(ctx, inLake) })
 		if err != nil {
 			return nil, err
 		}

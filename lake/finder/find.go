@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/countinghouse/countinghouse/feed/lakepb"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -19,7 +20,7 @@ import (
 
 const (
 	// searchFor is the time after which a search leaves the older files to the next one.
-	searchFor = 1500 * time.Millisecond
+	searchFor = time.Second
 	// idsMax bounds the ids of a request.
 	idsMax = 2 * finding.LimitMax
 	// roundRowsMax bounds the rows that a search restores at once.
@@ -60,7 +61,11 @@ func (s *Server) Find(ctx context.Context, req *lakepb.FindRequest) (*lakepb.Fin
 	var out *lakepb.FindResponse
 	err = s.read(ctx, need{name: req.Lake, through: req.Through}, func(r *reading) error {
 		found, err := newSearch(r, queries).run(ctx)
-		out = &lakepb.FindResponse{Findings: found, Through: r.through, History: string(r.history), LastTime: r.lastTime}
+		if err != nil {
+			return err
+		}
+		out = &lakepb.FindResponse{Through: r.through, History: string(r.history), LastTime: r.lastTime}
+		out.Findings, err = proto.Marshal(found)
 		return err
 	})
 	return out, err
@@ -68,15 +73,18 @@ func (s *Server) Find(ctx context.Context, req *lakepb.FindRequest) (*lakepb.Fin
 
 // queriesOf returns a query for each id.
 func queriesOf(req *lakepb.FindRequest) (all []*finding.Query, _ error) {
-	switch q := req.GetQuery(); {
-	case sources[q.GetSought()] == nil, q.GetOldestFirst():
-		return nil, status.Errorf(codes.InvalidArgument, "query: this server cannot search a lake for %v in that order: upgrade it", q.GetSought())
+	query := new(storagepb.FindQuery)
+	switch err := proto.Unmarshal(req.Query, query); {
+	case err != nil:
+		return nil, status.Errorf(codes.InvalidArgument, "query: %v", err)
+	case sources[query.Sought] == nil, query.OldestFirst:
+		return nil, status.Errorf(codes.InvalidArgument, "query: this server cannot search a lake for %v in that order: upgrade it", query.Sought)
 	case len(req.MoreIds) >= idsMax:
 		return nil, status.Errorf(codes.InvalidArgument, "more_ids: give fewer than %d", idsMax)
 	}
-	for _, id := range append(req.MoreIds, req.Query.Id) {
-		req.Query.Id = id
-		q, err := finding.QueryOf(req.Query)
+	for _, id := range append(req.MoreIds, query.Id) {
+		query.Id = id
+		q, err := finding.QueryOf(query)
 		if err != nil {
 			return nil, status.Error(codes.InvalidArgument, err.Error())
 		}
