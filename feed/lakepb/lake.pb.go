@@ -10,7 +10,6 @@
 package lakepb
 
 import (
-	storagepb "github.com/countinghouse/countinghouse/storagenode/storagepb"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
@@ -83,7 +82,8 @@ func (x *LakeName) GetHistory() string {
 type FindRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Lake  *LakeName              `protobuf:"bytes,1,opt,name=lake,proto3" json:"lake,omitempty"`
-	Query *storagepb.FindQuery   `protobuf:"bytes,2,opt,name=query,proto3" json:"query,omitempty"`
+	// A FindQuery of finder.proto, encoded. No file of ours imports another.
+	Query []byte `protobuf:"bytes,2,opt,name=query,proto3" json:"query,omitempty"`
 	// The search also finds the events of these ids.
 	MoreIds []uint64 `protobuf:"varint,3,rep,packed,name=more_ids,json=moreIds,proto3" json:"more_ids,omitempty"`
 	// The lake must be complete up to here, and is searched no further. 0 for all that it has.
@@ -129,7 +129,7 @@ func (x *FindRequest) GetLake() *LakeName {
 	return nil
 }
 
-func (x *FindRequest) GetQuery() *storagepb.FindQuery {
+func (x *FindRequest) GetQuery() []byte {
 	if x != nil {
 		return x.Query
 	}
@@ -151,8 +151,9 @@ func (x *FindRequest) GetThrough() uint64 {
 }
 
 type FindResponse struct {
-	state    protoimpl.MessageState `protogen:"open.v1"`
-	Findings *storagepb.Findings    `protobuf:"bytes,1,opt,name=findings,proto3" json:"findings,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Findings of finder.proto, encoded.
+	Findings []byte `protobuf:"bytes,1,opt,name=findings,proto3" json:"findings,omitempty"`
 	// The lake was searched up to here.
 	Through uint64 `protobuf:"varint,2,opt,name=through,proto3" json:"through,omitempty"`
 	History string `protobuf:"bytes,3,opt,name=history,proto3" json:"history,omitempty"`
@@ -192,7 +193,7 @@ func (*FindResponse) Descriptor() ([]byte, []int) {
 	return file_feed_lakepb_lake_proto_rawDescGZIP(), []int{2}
 }
 
-func (x *FindResponse) GetFindings() *storagepb.Findings {
+func (x *FindResponse) GetFindings() []byte {
 	if x != nil {
 		return x.Findings
 	}
@@ -494,17 +495,17 @@ var File_feed_lakepb_lake_proto protoreflect.FileDescriptor
 
 const file_feed_lakepb_lake_proto_rawDesc = "" +
 	"\n" +
-	"\x16feed/lakepb/lake.proto\x12\x15countinghouse.lake.v1\x1a\"storagenode/storagepb/finder.proto\">\n" +
+	"\x16feed/lakepb/lake.proto\x12\x15countinghouse.lake.v1\">\n" +
 	"\bLakeName\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x18\n" +
-	"\ahistory\x18\x02 \x01(\tR\ahistory\"\xb2\x01\n" +
+	"\ahistory\x18\x02 \x01(\tR\ahistory\"\x8d\x01\n" +
 	"\vFindRequest\x123\n" +
-	"\x04lake\x18\x01 \x01(\v2\x1f.countinghouse.lake.v1.LakeNameR\x04lake\x129\n" +
-	"\x05query\x18\x02 \x01(\v2#.countinghouse.storage.v1.FindQueryR\x05query\x12\x19\n" +
+	"\x04lake\x18\x01 \x01(\v2\x1f.countinghouse.lake.v1.LakeNameR\x04lake\x12\x14\n" +
+	"\x05query\x18\x02 \x01(\fR\x05query\x12\x19\n" +
 	"\bmore_ids\x18\x03 \x03(\x04R\amoreIds\x12\x18\n" +
-	"\athrough\x18\x04 \x01(\x04R\athrough\"\x9f\x01\n" +
-	"\fFindResponse\x12>\n" +
-	"\bfindings\x18\x01 \x01(\v2\".countinghouse.storage.v1.FindingsR\bfindings\x12\x18\n" +
+	"\athrough\x18\x04 \x01(\x04R\athrough\"{\n" +
+	"\fFindResponse\x12\x1a\n" +
+	"\bfindings\x18\x01 \x01(\fR\bfindings\x12\x18\n" +
 	"\athrough\x18\x02 \x01(\x04R\athrough\x12\x18\n" +
 	"\ahistory\x18\x03 \x01(\tR\ahistory\x12\x1b\n" +
 	"\tlast_time\x18\x04 \x01(\x03R\blastTime\"\x97\x01\n" +
@@ -542,33 +543,29 @@ func file_feed_lakepb_lake_proto_rawDescGZIP() []byte {
 
 var file_feed_lakepb_lake_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_feed_lakepb_lake_proto_goTypes = []any{
-	(*LakeName)(nil),            // 0: countinghouse.lake.v1.LakeName
-	(*FindRequest)(nil),         // 1: countinghouse.lake.v1.FindRequest
-	(*FindResponse)(nil),        // 2: countinghouse.lake.v1.FindResponse
-	(*DescribeRequest)(nil),     // 3: countinghouse.lake.v1.DescribeRequest
-	(*Description)(nil),         // 4: countinghouse.lake.v1.Description
-	(*PresentRequest)(nil),      // 5: countinghouse.lake.v1.PresentRequest
-	(*PresentPart)(nil),         // 6: countinghouse.lake.v1.PresentPart
-	(*storagepb.FindQuery)(nil), // 7: countinghouse.storage.v1.FindQuery
-	(*storagepb.Findings)(nil),  // 8: countinghouse.storage.v1.Findings
+	(*LakeName)(nil),        // 0: countinghouse.lake.v1.LakeName
+	(*FindRequest)(nil),     // 1: countinghouse.lake.v1.FindRequest
+	(*FindResponse)(nil),    // 2: countinghouse.lake.v1.FindResponse
+	(*DescribeRequest)(nil), // 3: countinghouse.lake.v1.DescribeRequest
+	(*Description)(nil),     // 4: countinghouse.lake.v1.Description
+	(*PresentRequest)(nil),  // 5: countinghouse.lake.v1.PresentRequest
+	(*PresentPart)(nil),     // 6: countinghouse.lake.v1.PresentPart
 }
 var file_feed_lakepb_lake_proto_depIdxs = []int32{
 	0, // 0: countinghouse.lake.v1.FindRequest.lake:type_name -> countinghouse.lake.v1.LakeName
-	7, // 1: countinghouse.lake.v1.FindRequest.query:type_name -> countinghouse.storage.v1.FindQuery
-	8, // 2: countinghouse.lake.v1.FindResponse.findings:type_name -> countinghouse.storage.v1.Findings
-	0, // 3: countinghouse.lake.v1.DescribeRequest.lake:type_name -> countinghouse.lake.v1.LakeName
-	0, // 4: countinghouse.lake.v1.PresentRequest.lake:type_name -> countinghouse.lake.v1.LakeName
-	1, // 5: countinghouse.lake.v1.Lake.Find:input_type -> countinghouse.lake.v1.FindRequest
-	3, // 6: countinghouse.lake.v1.Lake.Describe:input_type -> countinghouse.lake.v1.DescribeRequest
-	5, // 7: countinghouse.lake.v1.Lake.Present:input_type -> countinghouse.lake.v1.PresentRequest
-	2, // 8: countinghouse.lake.v1.Lake.Find:output_type -> countinghouse.lake.v1.FindResponse
-	4, // 9: countinghouse.lake.v1.Lake.Describe:output_type -> countinghouse.lake.v1.Description
-	6, // 10: countinghouse.lake.v1.Lake.Present:output_type -> countinghouse.lake.v1.PresentPart
-	8, // [8:11] is the sub-list for method output_type
-	5, // [5:8] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	0, // 1: countinghouse.lake.v1.DescribeRequest.lake:type_name -> countinghouse.lake.v1.LakeName
+	0, // 2: countinghouse.lake.v1.PresentRequest.lake:type_name -> countinghouse.lake.v1.LakeName
+	1, // 3: countinghouse.lake.v1.Lake.Find:input_type -> countinghouse.lake.v1.FindRequest
+	3, // 4: countinghouse.lake.v1.Lake.Describe:input_type -> countinghouse.lake.v1.DescribeRequest
+	5, // 5: countinghouse.lake.v1.Lake.Present:input_type -> countinghouse.lake.v1.PresentRequest
+	2, // 6: countinghouse.lake.v1.Lake.Find:output_type -> countinghouse.lake.v1.FindResponse
+	4, // 7: countinghouse.lake.v1.Lake.Describe:output_type -> countinghouse.lake.v1.Description
+	6, // 8: countinghouse.lake.v1.Lake.Present:output_type -> countinghouse.lake.v1.PresentPart
+	6, // [6:9] is the sub-list for method output_type
+	3, // [3:6] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_feed_lakepb_lake_proto_init() }
