@@ -3104,7 +3104,7 @@ spec:
           imagePullPolicy: IfNotPresent
           resources:
             limits:
-              memory: 1Gi
+              memory: 2Gi
             requests:
               cpu: 100m
               memory: 128Mi
@@ -3116,6 +3116,7 @@ spec:
           args:
             - --exchange=x-exchange-0:7070,x-exchange-1:7070
             - --shards=/shards/shards.yaml
+            - --lake-server=x-history-checkpoints:7300
             - --listen=:8443
             - --metrics-listen=:7400
             - --tls-dir=/tls
