@@ -95,7 +95,7 @@ func (w *Writer) publishRemote(ctx context.Context, o writer.PublishOptions, ent
 		err = fmt.Errorf("countinghouse: %w: %w", ErrInvalid, err)
 	}
 	if err := cmp.Or(err, o.Check()); err != nil {
-		w.remote.Skip(o.Sequence)
+		w.remote.Skip(o)
 		return 0, err
 	}
 	return w.remote.Publish(ctx, o, events)

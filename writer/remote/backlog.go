@@ -32,6 +32,7 @@ type backlog struct {
 	run        uint64 // see pb.Status
 	tip        uint64 // the last number that this run is known to have
 	runDurable uint64 // the last number that this run has called durable
+	hasJoined  bool   // a call was taken at the tip or after it
 
 	// Invariant: durable ≤ sequence, and neither ever falls.
 	sequence uint64 // the highest tip
@@ -126,6 +127,7 @@ func (b *backlog) take(count int) {
 		if isNew := c.sequence > b.tip; isNew && !c.isChosen && !c.isStrict {
 			c.after, c.isStrict = b.tip, true // so it leaves no hole when it is sent again
 		}
+		b.hasJoined = b.hasJoined || c.sequence >= b.tip
 		b.raiseTip(c.sequence)
 		b.kept, b.keptBytes = slices.Insert(b.kept, b.countKeptUpTo(c.sequence), c), b.keptBytes+c.bytes()
 		c.takenAs = c.sequence

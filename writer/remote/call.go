@@ -31,6 +31,8 @@ type call struct {
 	after    uint64 // the number before the caller's own
 	isStrict bool   // it may follow no other number than after
 
+	turn *time.Timer // ends its wait at the gate; nil if it has not waited
+
 	stage       stage
 	takenAs     uint64 // the number for its caller, which stays while another is chosen
 	isAbandoned bool   // its caller has gone while it was in doubt

@@ -6,17 +6,17 @@ import (
 )
 
 // gate holds back a call that skips numbers, because other goroutines may be about to publish those.
+// A call that has ended keeps its place, so that nobody waits for its number, and the wait for a gap does not begin anew.
 type gate struct {
 	early   []*call // by number
 	reached uint64  // the numbers up to here have had their turn
 
 	callers       int  // with numbers of their own, whose calls run now
 	hasOverlapped bool // there was more than one
-	hasBegun      bool // a call has joined what is stored
 	hasSkipped    bool // a gap has been waited for in vain
 }
 
-// enter returns the calls that may be sent now. If c is not among them, its caller must call force after a while.
+// enter returns the calls that may be sent now. If it holds c back, force must follow after a while.
 func (g *gate) enter(c *call) []*call {
 	if c.isChosen {
 		return []*call{c}
@@ -26,7 +26,7 @@ func (g *gate) enter(c *call) []*call {
 	g.early = slices.Insert(g.early, g.countUpTo(c.sequence), c)
 	isLoneEngineWithGaps := g.hasSkipped && !g.hasOverlapped
 	if isLoneEngineWithGaps && c.after > g.reached {
-		return g.force(c)
+		return g.force(c, true)
 	}
 	return g.due()
 }
@@ -38,18 +38,23 @@ func (g *gate) leave(c *call) {
 	}
 }
 
-// force ends the wait of a call, and of those with lower numbers. Until the writer has begun, what is missing may be lost
-// transactions of the engine's last run. So only the sidecar can then let the call pass.
-func (g *gate) force(c *call) []*call {
-	if !slices.Contains(g.early, c) {
+func (g *gate) holds(c *call) bool { return slices.Contains(g.early, c) }
+
+// force ends the wait of a call, and of those with lower numbers. Until the writer has joined what is stored, what is missing
+// may be lost transactions of the engine's last run. So only the sidecar can then let the call pass.
+func (g *gate) force(c *call, hasJoined bool) []*call {
+	if !g.holds(c) {
 		return nil
 	}
-	forced := g.cut(g.countUpTo(c.sequence))
-	for _, c := range forced {
-		c.isStrict = c.isStrict || !g.hasBegun
-		g.hasSkipped = g.hasSkipped || !c.isStrict
+	count := g.countUpTo(c.sequence)
+	for _, c := range g.early[:count] {
+		c.isStrict = c.isStrict || !hasJoined
+		if !c.isStrict {
+			g.reached, g.hasSkipped = max(g.reached, c.sequence), true
+		}
 	}
-	return forced
+	forced := g.cut(count)
+	return append(forced, g.due()...)
 }
 
 // reach notes that a number is stored, and returns the calls that have waited for that.
@@ -57,25 +62,15 @@ func (g *gate) reach(stored uint64) []*call {
 	if stored <= g.reached {
 		return nil
 	}
-	g.reached, g.hasBegun = stored, true
+	g.reached = stored
 	return g.due()
-}
-
-// pass gives up the turn of a number that will not be sent, and returns the calls that have waited for it.
-func (g *gate) pass(sequence uint64) []*call {
-	if sequence != g.reached+1 {
-		return nil
-	}
-	return g.reach(sequence)
 }
 
 // due removes the calls whose predecessors have had their turn.
 func (g *gate) due() []*call {
 	count := 0
 	for ; count < len(g.early) && g.early[count].after <= g.reached; count++ {
-		if sequence := g.early[count].sequence; sequence >= g.reached {
-			g.reached, g.hasBegun = sequence, true
-		}
+		g.reached = max(g.reached, g.early[count].sequence)
 	}
 	return g.cut(count)
 }
@@ -84,8 +79,18 @@ func (g *gate) countUpTo(sequence uint64) int {
 	return sort.Search(len(g.early), func(i int) bool { return g.early[i].sequence > sequence })
 }
 
+// cut removes the first calls, and returns those that have not ended.
 func (g *gate) cut(count int) []*call {
-	first := slices.Clone(g.early[:count])
+	for _, c := range g.early[:count] {
+		if c.turn != nil {
+			c.turn.Stop()
+		}
+	}
+	first := unended(g.early[:count])
 	g.early = slices.Delete(g.early, 0, count)
 	return first
+}
+
+func unended(calls []*call) []*call {
+	return slices.DeleteFunc(slices.Clone(calls), func(c *call) bool { return c.stage == ended })
 }

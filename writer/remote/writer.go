@@ -137,52 +137,58 @@ func (w *Writer) stop(why error) {
 }
 
 // open returns the calls that have not ended, oldest first. The caller holds mu.
-func (w *Writer) open() []*call { return slices.Concat(w.backlog.kept, w.backlog.queue, w.gate.early) }
+func (w *Writer) open() []*call {
+	return slices.Concat(w.backlog.kept, w.backlog.queue, unended(w.gate.early))
+}
 
 // Publish takes options that have passed their Check.
 func (w *Writer) Publish(ctx context.Context, o writer.PublishOptions, events []*pb.Event) (sequence uint64, err error) {
-	c := newCall(o, events)
-	isEarly, err := w.enter(ctx, c)
-	if err != nil {
-		return 0, err
+	if err := context.Cause(ctx); err != nil {
+		w.Skip(o)
+		return 0, cmp.Or(w.Err(), err)
 	}
-	var turn <-chan time.Time
-	if isEarly {
-		turn = time.After(turnWait)
+	c := newCall(o, events)
+	if err := w.enter(c); err != nil {
+		return 0, err
 	}
 	isEnough := c.wasTaken
 	if o.Durable {
 		isEnough = nil
 	}
-	for {
-		select {
-		case <-turn:
-			w.update(func() error {
-				w.backlog.add(w.gate.force(c))
-				return nil
-			})
-			continue
-		case <-isEnough:
-		case <-c.hasEnded:
-		case <-ctx.Done():
-		}
-		return w.leave(ctx, c)
+	select {
+	case <-isEnough:
+	case <-c.hasEnded:
+	case <-ctx.Done():
 	}
+	return w.leave(ctx, c)
 }
 
-func (w *Writer) enter(ctx context.Context, c *call) (isEarly bool, err error) {
+func (w *Writer) enter(c *call) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if err := cmp.Or(w.refusal(), context.Cause(ctx)); err != nil {
-		return false, err
+	if err := w.refusal(); err != nil {
+		return err
 	}
 	if c.wantsDurable {
 		w.waiters++
 	}
-	due := w.gate.enter(c)
-	w.backlog.add(due)
+	w.admit(c)
 	w.advance()
-	return !slices.Contains(due, c), nil
+	return nil
+}
+
+// admit puts a call through the gate, now or after a wait that goes on without its caller. The caller holds mu.
+func (w *Writer) admit(c *call) {
+	w.backlog.add(w.gate.enter(c))
+	if !w.gate.holds(c) {
+		return
+	}
+	c.turn = time.AfterFunc(turnWait, func() {
+		w.update(func() error {
+			w.backlog.add(w.gate.force(c, w.backlog.hasJoined))
+			return nil
+		})
+	})
 }
 
 // refusal returns why the writer takes no more calls, or nil. The caller holds mu.
@@ -207,8 +213,8 @@ func (w *Writer) leave(ctx context.Context, c *call) (sequence uint64, err error
 	case c.stage == ended, c.stage == taken && !c.wantsDurable:
 		return c.takenAs, nil
 	case c.stage == unsent:
-		w.backlog.queue, w.gate.early = without(w.backlog.queue, c), without(w.gate.early, c)
-		c.end(w.errUnsent(ctx))
+		w.backlog.queue = without(w.backlog.queue, c)
+		c.end(w.errUnsent(ctx, c))
 		return 0, c.err
 	}
 	c.stage, c.isAbandoned = max(c.stage, inDoubt), true
@@ -219,17 +225,28 @@ func (w *Writer) leave(ctx context.Context, c *call) (sequence uint64, err error
 }
 
 // errUnsent is the error of a call that its caller has taken back. The caller holds mu.
-func (w *Writer) errUnsent(ctx context.Context) error {
+func (w *Writer) errUnsent(ctx context.Context, c *call) error {
+	if w.gate.holds(c) {
+		return fmt.Errorf("countinghouse: the transaction was not sent: %w: sequence %d was waiting for lower numbers, which have come only up to %d",
+			context.Cause(ctx), c.sequence, w.gate.reached)
+	}
 	if _, trouble := w.servers.state(); w.backlog.isFull() || errors.Is(trouble, writer.ErrFull) {
 		return fmt.Errorf("%w: %w: %s", writer.ErrFull, context.Cause(ctx), w.servers.explain())
 	}
 	return fmt.Errorf("countinghouse: the transaction was not sent: %w: %s", context.Cause(ctx), w.servers.explain())
 }
 
-// Skip says that a caller's number will not come, so that the next one need not wait for it.
-func (w *Writer) Skip(sequence uint64) {
+// Skip gives a call that has failed before Publish its turn, so that the next one need not wait for it.
+func (w *Writer) Skip(o writer.PublishOptions) {
+	if writer.CheckSequence(o.Sequence) != nil {
+		return
+	}
+	c := newCall(o, nil)
+	c.after = min(c.after, c.sequence-1) // the options may be what is wrong
+	c.end(writer.ErrInvalid)
 	w.update(func() error {
-		w.backlog.add(w.gate.pass(sequence))
+		w.admit(c)
+		w.gate.leave(c)
 		return nil
 	})
 }

@@ -31,6 +31,7 @@ type model struct {
 	silent  []string // the addresses that do not answer
 	isStuck bool     // nothing becomes durable
 	isFull  bool
+	foreign uint64 // the number that has another transaction
 }
 
 func (m *model) set(change func()) {
@@ -66,6 +67,8 @@ func (m *model) publish(address string, req *pb.PublishRequest, answer *pb.Statu
 	after := req.GetAfter()
 	for i, t := range req.Transactions {
 		switch {
+		case t.Sequence == m.foreign:
+			return true, refuse(codes.AlreadyExists, i)
 		case slices.Contains(m.stored, t.Sequence):
 		case m.isFull:
 			return true, refuse(codes.ResourceExhausted, i)
@@ -138,7 +141,7 @@ func TestARunThatWouldLeaveAHoleIsRefused(t *testing.T) {
 func TestALoneEngineWaitsOnlyForItsFirstGap(t *testing.T) {
 	withModel(t, func(t *testing.T, m *model, w *Writer) {
 		publish(t, w, number(2), nil, 0)
-		w.Skip(3)
+		w.Skip(number(3))
 		publish(t, w, number(4), nil, 0)
 		publish(t, w, number(10), nil, turnWait)
 		publish(t, w, number(20), nil, 0)
@@ -160,6 +163,62 @@ func TestConcurrentNumbersArePutInOrder(t *testing.T) {
 		publish(t, w, number(9), nil, turnWait)
 		m.want(t, 1, 2, 3, 4, 6, 7, 9)
 	})
+}
+
+// hurry publishes with a deadline.
+func hurry(t *testing.T, w *Writer, sequence uint64, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(t.Context(), limit)
+	defer cancel()
+	_, err := w.Publish(ctx, number(sequence), nil)
+	return err
+}
+
+func TestTheWaitForAGapOutlastsTheCallThatFoundIt(t *testing.T) {
+	withModel(t, func(t *testing.T, m *model, w *Writer) {
+		const limit = turnWait * 3 / 5
+		publish(t, w, number(2), nil, 0)
+		var calls sync.WaitGroup
+		for _, sequence := range []uint64{4, 5} {
+			calls.Go(func() {
+				if err := hurry(t, w, sequence, limit); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "lower numbers") {
+					t.Errorf("sequence %d: %v", sequence, err)
+				}
+			})
+		}
+		calls.Wait()
+		publish(t, w, number(6), nil, turnWait-limit)
+		publish(t, w, number(7), nil, 0)
+		m.want(t, 1, 2, 6, 7)
+	})
+}
+
+func TestACallThatFailsInTheClientHasHadItsTurn(t *testing.T) {
+	withModel(t, func(t *testing.T, m *model, w *Writer) {
+		for _, sequence := range []uint64{3, 2, 50, 70} {
+			if err := hurry(t, w, sequence, 0); !errors.Is(err, context.DeadlineExceeded) {
+				t.Errorf("sequence %d: %v", sequence, err)
+			}
+		}
+		publish(t, w, number(51), writer.ErrConflict, turnWait)
+		publish(t, w, number(4), nil, 0)
+		w.Skip(number(6))
+		w.Skip(number(5))
+		publish(t, w, number(7), nil, 0)
+		w.Skip(number(90)) // Close must not end it again
+		m.want(t, 1, 4, 7)
+	})
+}
+
+func TestAConflictDoesNotAllowAHole(t *testing.T) {
+	for _, stored := range [][]uint64{{1}, {1, 2}} {
+		withModel(t, func(t *testing.T, m *model, w *Writer) {
+			last := slices.Max(stored)
+			m.set(func() { m.stored, m.foreign = stored, last })
+			publish(t, w, number(last), writer.ErrConflict, 0)
+			publish(t, w, number(1000), writer.ErrConflict, turnWait)
+			m.want(t, stored...)
+		})
+	}
 }
 
 func TestASilentSidecarIsLeft(t *testing.T) {

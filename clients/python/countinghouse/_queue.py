@@ -93,6 +93,7 @@ class Queue:
         self.durable = durable
         self.tip = tip  # the last number that is known to be stored in this run
         self.head = tip  # the last number, once all parts are stored
+        self.has_joined = False  # a part was taken at the tip or after it
         # Invariant: kept and then waiting have the parts in the order of their calls.
         self.kept: deque[Part] = deque()  # this run has taken them
         self.waiting: deque[Part] = deque()  # begins with the request that is under way
@@ -234,6 +235,7 @@ class Queue:
             part = self.waiting.popleft()
             part.was_taken = True
             self.kept.append(part)
+            self.has_joined = self.has_joined or part.numbers[-1] >= self.tip
             self.tip = max(self.tip, part.numbers[-1])
         self.head = max(self.head, self.tip)
 

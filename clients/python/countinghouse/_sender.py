@@ -1,14 +1,16 @@
 """Lets callers wait for their parts, while two threads make the calls.
 
 One thread sends all parts that have gathered, one request at a time. The other asks when they are durable, so slow storage
-holds up nobody who only publishes.
+holds up nobody who only publishes. Both are daemons. A third, which is none, lives only until all is durable: Python waits
+for it when a program or a child of multiprocessing ends.
 """
 
 import math
 import secrets
 import threading
 from collections.abc import Callable
-from time import monotonic
+from contextlib import suppress
+from time import monotonic, sleep
 
 from ._errors import BufferFull, Conflict, Error, Hole, InDoubt, Refused, Unavailable
 from ._http import WARN_EVERY_SECONDS, Servers, log
@@ -18,6 +20,7 @@ from ._turns import Early, Turns
 
 TURN_SECONDS = 0.5  # as long as a sidecar waits for an earlier request
 CONFIRM_SECONDS = 0.1  # if nobody flushes
+SKIPPED_MAX = 4096  # failed calls that keep their place
 
 
 class Waiters:
@@ -59,7 +62,7 @@ class Sender:
         self._takers, self._flushers = Waiters(queue.first_waiting), Waiters(queue.first_kept)
         self._may_send, self._may_confirm = threading.Condition(self._lock), threading.Condition(self._lock)
         self._unstarted = [self._next_request, self._next_confirmation]
-        self._has_published = False
+        self._held = 0  # the order of the last part that the program's end waits for; 0 if no thread sees to that
         self._warned = -math.inf
 
     def forked(self) -> "Sender":
@@ -125,6 +128,14 @@ class Sender:
                 return
         self._await_turn(Early(part, follows, is_stated=after is not None))
 
+    def skip(self, number: int, after: int | None) -> None:
+        """Gives a call that has failed before store its turn, so that the next one need not wait for it."""
+        part = Part(Kind.OWN, Outcome(is_ended=True), [], [number], 0)
+        with self._lock:
+            if len(self._turns.early) < SKIPPED_MAX and not self.failure:
+                self._turns.enter(Early(part, number - 1 if after is None else after, is_stated=after is not None))
+                self._add_due()
+
     def _await_turn(self, call: Early) -> None:
         try:
             with self._lock:
@@ -149,7 +160,7 @@ class Sender:
 
     def _may_skip(self, is_stated: bool) -> bool:
         """Only after its own transactions does a writer know that missing numbers are skipped, and not lost."""
-        return self._has_published and not is_stated
+        return self.queue.has_joined and not is_stated
 
     def _end_wait(self, call: Early) -> None:
         self.check_open()
@@ -205,12 +216,20 @@ class Sender:
     def _append(self, part: Part) -> None:
         while self._unstarted:
             threading.Thread(target=self._run, args=[self._unstarted.pop()], name="countinghouse writer", daemon=True).start()
-        self._may_send.notify()
-        self.queue.add(part)
-        if part.kind is not Kind.LISTINGS:
-            self._has_published = True
+        if not part.outcome.is_ended:
+            self._hold_exit(self.queue.orders + 1)
+            self._may_send.notify()
+            self.queue.add(part)
         if part.kind is Kind.OWN:
             self._turns.passed = max(self._turns.passed, part.numbers[-1])
+
+    def _hold_exit(self, order: int) -> None:
+        if threading.current_thread().daemon and not threading.main_thread().is_alive():
+            return  # it may publish for ever
+        if not self._held:
+            with suppress(RuntimeError):  # the interpreter is shutting down, and waits for no new thread
+                threading.Thread(target=self._outlast, name="countinghouse writer", daemon=False).start()
+        self._held = order
 
     def _add_due(self) -> None:
         while call := self._turns.next_due(self.queue.head):
@@ -253,7 +272,22 @@ class Sender:
         if self.queue.kept or is_over:
             self._may_confirm.notify()
 
-    # The rest runs in the two threads.
+    # The rest runs in the threads.
+
+    def _outlast(self) -> None:
+        """It does not flush, which would cost a running program more requests."""
+        began = monotonic()
+        while True:
+            sleep(CONFIRM_SECONDS)
+            with self._lock:
+                is_open = not self.failure and self.queue.first_kept() <= min(self._held, self.queue.orders)
+                if is_open and monotonic() < max(began, self._flushers.moved) + self.timeout:
+                    continue
+                if is_open:
+                    problem = f"nothing has become durable for {self.timeout:g} s: transactions may be lost if the program ends"
+                    log.error("countinghouse: %s", self._explain(problem))
+                self._held = 0
+                return
 
     def _run(self, next_request: Callable[[], Request | None]) -> None:
         try:

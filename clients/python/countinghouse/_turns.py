@@ -9,7 +9,7 @@ from ._queue import Part
 
 @dataclass(eq=False)
 class Early:
-    """A call that waits for lower numbers."""
+    """A call that waits for lower numbers. If its outcome has ended, it only keeps its place."""
 
     part: Part
     follows: int  # the number that it waits for

@@ -33,7 +33,7 @@ class Writer:
 
     The writer keeps each transaction until it is durable, and publishing waits while that takes more than buffer_bytes.
     It sends again after each failure that may pass, and logs a warning. A call gives up after timeout seconds without
-    progress; math.inf is for ever.
+    progress; math.inf is for ever. A program that ends without close waits as long until all is durable.
 
     After WentBack, Fenced or Denied the writer has stopped, and each later call raises that error. Then open a new writer,
     and go on after its sequence.
@@ -95,21 +95,28 @@ class Writer:
             number = to_integer(sequence)
         else:
             number, events = None, (sequence, *events)
-        if not events:
-            raise ValueError("the transaction has no events: add one, or skip the number")
-        for event in events:
-            if type(event) not in PUBLISHED:
-                check_published(event)
-        written = write(events[0]) if len(events) == 1 else ",".join(map(write, events))
-        if number is None:  # its time is compared, which tells it from an equal transaction of another process
-            kind, text = CHOSEN, f'"time":{time_ns() if time is None else nanoseconds(time)},"events":[{written}]}}'
-        elif not 0 < number <= NUMBER_MAX:
+        if number is not None and not 0 < number <= NUMBER_MAX:
             raise ValueError(f"sequence {number}: use numbers from 1 to 2^63-1")
-        elif time is None:
-            kind, text = OWN, f'{{"sequence":{number},"callTime":{time_ns()},"events":[{written}]}}'
-        else:
-            kind, text = OWN, f'{{"sequence":{number},"time":{nanoseconds(time)},"events":[{written}]}}'
-        follows = None if after is None else predecessor(after, number)
+        follows = None
+        try:
+            if after is not None:
+                follows = predecessor(after, number)
+            if not events:
+                raise ValueError("the transaction has no events: add one, or skip the number")
+            for event in events:
+                if type(event) not in PUBLISHED:
+                    check_published(event)
+            written = write(events[0]) if len(events) == 1 else ",".join(map(write, events))
+            if number is None:  # its time is compared, which tells it from an equal transaction of another process
+                kind, text = CHOSEN, f'"time":{time_ns() if time is None else nanoseconds(time)},"events":[{written}]}}'
+            elif time is None:
+                kind, text = OWN, f'{{"sequence":{number},"callTime":{time_ns()},"events":[{written}]}}'
+            else:
+                kind, text = OWN, f'{{"sequence":{number},"time":{nanoseconds(time)},"events":[{written}]}}'
+        except (TypeError, ValueError):
+            if number:
+                self._sender.skip(number, follows)
+            raise
         batch = self._batches.get()
         if batch is None or batch.thread != get_ident():  # as in _batch, whose call a fast loop would feel
             part = Part(kind, Outcome(), [text], [number] if number else [], len(text) + KEEPING_BYTES)

@@ -10,7 +10,7 @@ import pytest
 
 import countinghouse as ch
 from countinghouse import _sidecar
-from programs import PATIENCE_SECONDS, Site, each_once, free_addresses, publish, stored, trade, trades_in, until
+from programs import PATIENCE_SECONDS, Site, each_once, engine, free_addresses, publish, stored, trade, trades_in, until
 
 
 def test_up_is_killed(site: Site) -> None:
@@ -49,6 +49,43 @@ def test_an_idle_writer_sends_again_what_a_sidecar_has_lost(site: Site) -> None:
         for n in range(1, 9):  # this engine replays all its input
             w.publish(n, trade(n))
     assert stored(sidecar.url) == each_once(8)
+
+
+ENDING = """
+w = ch.Writer(url, engine="spot", timeout=timeout)
+def work():
+    print(flush=True)
+    os.read(0, 1)
+    publish(w, 3)
+    threading.Thread(target=lambda: (threading.main_thread().join(), print(flush=True))).start()
+if is_child:
+    os.dup2(0, 9)
+    multiprocessing.get_context("fork").Process(target=lambda: (os.dup2(9, 0), work())).start()
+else:
+    work()
+"""
+
+
+@pytest.mark.parametrize(("is_child", "timeout"), [(False, PATIENCE_SECONDS), (True, PATIENCE_SECONDS), (True, 2)])
+def test_a_program_that_ends_waits_until_all_is_durable(site: Site, is_child: bool, timeout: int) -> None:
+    storage, sidecar = site.storage(), site.sidecar("--shards shards.yaml --dir data --displace")
+    with ch.Writer(sidecar.url, engine="spot") as w:
+        publish(w, 1)  # the listing needs storage
+    with engine(sidecar.url, ENDING, is_child=is_child, timeout=timeout) as process:
+        assert process.stdin and process.stdout
+        process.stdout.readline()  # its writer is open
+        storage.kill()
+        print(file=process.stdin, flush=True)
+        process.stdout.readline()  # its main thread has ended
+        if timeout < PATIENCE_SECONDS:
+            assert "may be lost" in process.communicate(timeout=PATIENCE_SECONDS)[1]
+            return
+        sidecar.kill()
+        shutil.rmtree(site.directory / "data")
+        storage.start()
+        sidecar.start()
+        process.communicate(timeout=PATIENCE_SECONDS)
+    assert stored(sidecar.url) == each_once(3)
 
 
 def test_a_standby_takes_over(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -3,6 +3,7 @@
 import itertools
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime
 from decimal import Decimal
 from typing import Any
 from unittest import mock
@@ -42,6 +43,16 @@ def test_a_process_loses_nothing_however_it_ends(url: str) -> None:
         with engine(url, script + end) as process:
             assert process.communicate(timeout=PATIENCE_SECONDS)[1] == ""
     assert ids_in(url) == [id for _, id in each_once(153)]
+
+
+def test_a_daemon_thread_that_publishes_does_not_keep_its_program_alive(url: str) -> None:
+    script = """
+w = ch.Writer(url, engine="spot")
+threading.Thread(target=lambda: [w.publish(trade(n)) for n in itertools.count(1)], daemon=True).start()
+until(lambda: w.durable_sequence)
+"""
+    with engine(url, script) as process:
+        assert process.communicate(timeout=PATIENCE_SECONDS)[1] == ""
 
 
 def test_forked_children_go_on_with_their_parents_writer(url: str) -> None:
@@ -138,6 +149,32 @@ def test_a_run_leaves_no_hole_but_may_have_gaps(url: str, monkeypatch: pytest.Mo
     assert stored(url) == [(n, f"t-{n}") for n in (5, 9, 20, 21)]
 
 
+@pytest.mark.usefixtures("short_turns")
+def test_a_call_that_fails_in_the_client_has_had_its_turn(url: str) -> None:
+    with ch.Writer(url, engine="spot") as w:
+        for n in 2, 1, 50:
+            with pytest.raises(ValueError, match="no zone"):
+                w.publish(n, trade(n), time=datetime(2026, 1, 1))
+        with pytest.raises(ch.Hole):
+            w.publish(51, trade(51))
+        w.publish(3, trade(3))
+    assert stored(url) == [(3, "t-3")]
+
+
+@pytest.mark.usefixtures("short_turns")
+def test_a_conflict_does_not_allow_a_hole(url: str) -> None:
+    with ch.Writer(url, engine="spot") as early:
+        with ch.Writer(url, engine="spot") as first:
+            publish(first, 2)
+        with ch.Writer(url, engine="spot") as late:
+            for w, n in (early, 1), (late, 2):
+                with pytest.raises(ch.Conflict):
+                    w.publish(n, trade(9))
+                with pytest.raises(ch.Hole):
+                    w.publish(1000, trade(1000))
+    assert stored(url) == each_once(2)
+
+
 def test_threads_with_their_own_numbers_need_no_lock(url: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(_sender, "TURN_SECONDS", PATIENCE_SECONDS)
     with ch.Writer(url, engine="spot", buffer_bytes=2000) as w, ThreadPoolExecutor(16) as pool:
@@ -163,7 +200,7 @@ def test_other_refusals(url: str) -> None:
     with pytest.raises(ch.Error, match="closed"):
         w.publish(4, trade(4))
     with ch.Writer(url, engine="spot") as w:
-        w.publish(1, trade(1))
+        w.publish(3, trade(3))
         with w.batch(), pytest.raises(ValueError, match="leave durable out"):
             w.publish(trade(4), durable=True)
         with pytest.raises(ch.Conflict) as conflict:
