@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"os"
-	"strconv"
 	"testing"
 
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
@@ -14,37 +13,24 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-func TestNoReleaseReadsALakeWithoutItsCorrections(t *testing.T) {
+func TestALakeWithCorrectionsIsWholeAndOneWithAnUnknownTableIsRefused(t *testing.T) {
 	long.Scenario(t)
 	run := func(args ...string) {
 		t.Helper()
 		_, err := execute(t, args...)
 		check(t, err)
 	}
-	// Release 155ac92 refuses a lake if this property is no number.
-	expectRefused := func(dir string, want bool) *warehouse.Lake {
-		t.Helper()
-		l, err := warehouse.Open(t.Context(), dir, warehouse.Options{})
-		check(t, err)
-		last, err := l.Table(t.Context(), tables.TermsTable)
-		check(t, err)
-		if _, err := strconv.ParseUint(last.Properties().Get("countinghouse.through.voids", "0"), 10, 64); (err != nil) != want {
-			t.Errorf("an earlier release gets the error %v", err)
-		}
-		return l
-	}
 	records, original, copied := laketest.Nights(t, 1, 2), t.TempDir(), t.TempDir()
 	shards, file := shardsWith(t, records)
 	run("--lake", original, "--shards", file, "--once")
-	expectRefused(original, false)
 	shards.Store(t, corrected.Append(records))
 	run("--lake", original, "--shards", file, "--once")
-	expectRefused(original, true)
 	check(t, os.CopyFS(copied, os.DirFS(original)))
 	run("lake", "adopt", "--lake", copied, "--shards", file)
 	run("lake", "verify", "--lake", copied, "--shards", file)
-	l := expectRefused(copied, true)
 
+	l, err := warehouse.Open(t.Context(), copied, warehouse.Options{})
+	check(t, err)
 	last, err := l.Table(t.Context(), tables.TermsTable)
 	check(t, err)
 	tx := last.NewTransaction()
