@@ -4,12 +4,15 @@ package query
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/countinghouse/countinghouse"
@@ -65,10 +68,10 @@ func TestLookupsAgreeWithSQL(t *testing.T) {
 	for shard, st := range map[string]*storagepb.InstrumentStats{"s2": early, "s1": middle} {
 		must(0, shards.Trim(t.Context(), shard, []*storagepb.StreamTrim{{Instrument: st.Instrument, ThroughSeq: st.LastSeq, Chain: st.Chain, Where: "s3://lake"}}))
 	}
-	v.trimmed = map[string]uint64{early.Instrument: early.LastGlobalSeq, middle.Instrument: middle.LastGlobalSeq}
+	v.isTrimmed = true
 	v.compare("after trims", v.ask())
-	if v.undone == 0 || v.lacked == 0 {
-		t.Errorf("the lookups have met %d busted trades and %d trimmed events", v.undone, v.lacked)
+	if v.undone == 0 || v.refused == 0 {
+		t.Errorf("the lookups have met %d busted trades, and %d have needed the lake", v.undone, v.refused)
 	}
 }
 
@@ -89,9 +92,9 @@ type lookedUpVenue struct {
 	rows     []namedRow               // all that SQL has
 	feed     map[uint64]*feedpb.Event // by global sequence number
 	position string                   // up to which feed is read
-	trimmed  map[string]uint64        // by instrument
 
-	undone, lacked int
+	isTrimmed       bool // no lake has those records, so an answer is whole or refused
+	undone, refused int
 }
 
 // namedRow is one side of an event, as SQL has it.
@@ -144,7 +147,6 @@ func (v *lookedUpVenue) entry() countinghouse.Entry {
 		Instrument: instrument, Price: price, Volume: 1 + v.dice.Int64N(2), TakerSide: countinghouse.Side(v.dice.IntN(3)),
 		MakerOrderID: order, MakerOrderText: orderText, MakerAccount: account, MakerAccountText: accountText,
 	}
-	t.NoTaker = t.TakerSide == 0
 	t.NoTaker = t.TakerSide == 0
 	t.ID, t.IDText = v.id("trade", lookedUpTrades)
 	t.TakerOrderID, t.TakerOrderText = v.id("order", lookedUpOrders)
@@ -206,12 +208,26 @@ func (v *lookedUpVenue) ask() (answers []lookedUp) {
 		if v.dice.IntN(3) == 0 {
 			a.lookup.Instrument = lookedUpInstruments[v.dice.IntN(len(lookedUpInstruments))]
 		}
-		for next := a.lookup; len(a.pages) == 0 || next.Before != ""; next.Before = a.pages[len(a.pages)-1].Next {
-			a.pages = append(a.pages, must(call(v.t.Context(), next)))
+		pages, err := allPages(v.t.Context(), call, a.lookup)
+		if v.isTrimmed && status.Code(err) == codes.FailedPrecondition {
+			v.refused++
+			continue
 		}
+		a.pages = must(pages, err)
 		answers = append(answers, a)
 	}
 	return answers
+}
+
+func allPages(ctx context.Context, call func(context.Context, countinghouse.Lookup) (countinghouse.Page, error), l countinghouse.Lookup) (pages []countinghouse.Page, err error) {
+	for {
+		page, err := call(ctx, l)
+		pages = append(pages, page)
+		if err != nil || page.Next == "" {
+			return pages, err
+		}
+		l.Before = page.Next
+	}
 }
 
 func (v *lookedUpVenue) readAll() {
@@ -249,20 +265,12 @@ func (v *lookedUpVenue) readAll() {
 func (v *lookedUpVenue) compare(when string, answers []lookedUp) {
 	for _, a := range answers {
 		var got, want []foundRow
-		wholeAfter, isDoubtful := uint64(0), map[uint64]bool{}
 		for i, page := range a.pages {
 			if isLast := i == len(a.pages)-1; len(page.Found) > a.lookup.Limit || !isLast && len(page.Found) == 0 {
 				v.t.Errorf("%s: %s %+v: page %d has %d events", when, a.kind, a.lookup, i, len(page.Found))
 			}
-			for _, trimmed := range page.Trimmed {
-				wholeAfter = trimmed.GlobalSeq
-			}
 			for _, f := range page.Found {
-				isDoubtful[f.GlobalSeq] = f.BustIsDoubtful
-				if f.BustIsDoubtful && v.trimmed[f.Instrument] == 0 {
-					v.t.Errorf("%s: the bust of %d is doubtful, although nothing is trimmed", when, f.GlobalSeq)
-				}
-				got = append(got, foundRow{f.GlobalSeq, f.IsTaker, f.UndoneBy != nil && !f.BustIsDoubtful})
+				got = append(got, foundRow{f.GlobalSeq, f.IsTaker, f.UndoneBy != nil})
 				v.compareEvent(when, &f.Event)
 				v.compareEvent(when, f.UndoneBy)
 			}
@@ -271,16 +279,7 @@ func (v *lookedUpVenue) compare(when string, answers []lookedUp) {
 			if r.kind != a.kind || r.id != cmp.Or(a.lookup.Text, fmt.Sprint(a.lookup.ID)) || r.instrument != cmp.Or(a.lookup.Instrument, r.instrument) {
 				continue
 			}
-			e := v.feed[r.globalSeq]
-			isInAccounts := e.GetRejection() != nil || e.GetOther() != nil
-			if isInAccounts || r.globalSeq > v.trimmed[r.instrument] {
-				want = append(want, foundRow{r.globalSeq, r.isTaker, r.isUndone && !isDoubtful[r.globalSeq]})
-				continue
-			}
-			v.lacked++
-			if r.globalSeq > wholeAfter {
-				v.t.Errorf("%s: %s %+v lacks the event %d, and claims to be whole after %d", when, a.kind, a.lookup, r.globalSeq, wholeAfter)
-			}
+			want = append(want, r.foundRow)
 		}
 		if !slices.Equal(got, want) {
 			v.t.Fatalf("%s: %s %+v:\n got %v\nwant %v", when, a.kind, a.lookup, got, want)
@@ -314,10 +313,7 @@ func (v *lookedUpVenue) compareEvent(when string, e *countinghouse.Event) {
 	if e.Bust != nil {
 		v.undone++
 	}
-	want := proto.CloneOf(v.feed[e.GlobalSeq])
-	if isUnknown := e.Undoes == 0 && !e.UndoesNothing; isUnknown && v.trimmed[e.Instrument] != 0 { // the feed was read before the trim
-		want.Undoes, want.UndoesNothing = 0, false
-	}
+	want := v.feed[e.GlobalSeq]
 	if !proto.Equal(e.Detail, want) {
 		v.t.Fatalf("%s: a lookup has\n%v\nand the feed\n%v", when, e.Detail, want)
 	}
