@@ -284,10 +284,11 @@ func (s *Server) deliver(in *instrument, r *record.Record, name names.Name, basi
 // abandonAt starts the server anew at a history cut, which may void what it has reported. Only an accepted loss makes a cut,
 // and its new history ends the era too, but a shard can show the cut before the journal shows that history.
 func (s *Server) abandonAt(cut *record.HistoryCut) error {
+	era := s.era // the next one may begin as soon as it has ended
 	if cut.GlobalSeq > s.records.from {
 		s.endEra()
 	}
-	return s.era.Err()
+	return era.Err()
 }
 
 // follower returns an account that is followed, nil for others.
