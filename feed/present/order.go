@@ -95,7 +95,10 @@ func (o *Order) IsOpen() bool {
 	return o.mayRest() && hasPlace && o.Left.isPositive()
 }
 
-func (o *Order) mayRest() bool { return o.IsAmended || !(o.IsMarket || o.IsImmediate) }
+func (o *Order) mayRest() bool {
+	isPassing := o.IsMarket || o.IsImmediate
+	return o.IsAmended || !isPassing
+}
 
 func (o *Order) isInBook() bool { return !o.Waits && o.IsOpen() }
 
