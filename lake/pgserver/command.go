@@ -148,6 +148,9 @@ func (c *session) deallocate(name sqltext.Token) *command {
 }
 
 func plain(t sqltext.Token) string {
+	if text, isEscaped := cutEscaped(t.Text); isEscaped {
+		return unescape(text)
+	}
 	if t.Kind == sqltext.String {
 		return strings.ReplaceAll(strings.TrimSuffix(strings.TrimPrefix(t.Text, "'"), "'"), "''", "'")
 	}

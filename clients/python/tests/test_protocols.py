@@ -49,12 +49,13 @@ def test_followed_events_have_all_fields_of_the_feed() -> None:
 
 
 @pytest.mark.parametrize(
-    ("proto", "message", "cls", "only_grpc"),
+    ("proto", "message", "cls", "elsewhere"),
     [
         (SIDECAR, "Status", ch.Status, set()),
         (SIDECAR, "Backup", ch.Backup, set()),
         (FEED, "Transaction", ch.Transaction, {"more", "batch"}),
-        (FEED, "Page", ch.Page, set()),
+        (FEED, "Page", ch.Page, {"orders"}),
+        (FEED, "Page", ch.OrderPage, {"found", "trimmed"}),
         (FEED, "Found", ch.Found, set()),
         (FEED, "Trimmed", ch.Horizon, set()),
         (FEED, "HoldingsResponse", ch.Holdings, set()),
@@ -67,13 +68,13 @@ def test_followed_events_have_all_fields_of_the_feed() -> None:
     ],
     ids=lambda value: getattr(value, "__name__", ""),
 )
-def test_answers_have_all_fields(proto: str, message: str, cls: type, only_grpc: set[str]) -> None:
-    assert {f.name for f in dataclasses.fields(cls)} == set(messages(proto)[message]) - only_grpc
+def test_answers_have_all_fields(proto: str, message: str, cls: type, elsewhere: set[str]) -> None:
+    assert {f.name for f in dataclasses.fields(cls)} == set(messages(proto)[message]) - elsewhere
 
 
 def test_the_other_messages_have_not_grown() -> None:
     """Give a new field to the call that uses its message, and then add it here."""
-    lookup = "instrument limit before clusters"
+    lookup = "instrument limit before clusters since until"
     rest = "batches clusters own_positions"
     known = [
         (SIDECAR, "PublishRequest", "transactions durable after engine run author"),
@@ -84,6 +85,7 @@ def test_the_other_messages_have_not_grown() -> None:
         (FEED, "FillsRequest", f"account account_text {lookup}"),
         (FEED, "TradesRequest", f"trade_id trade_text {lookup}"),
         (FEED, "OrderEventsRequest", f"order_id order_text {lookup}"),
+        (FEED, "TransfersRequest", "account account_text limit before clusters since until"),
         (FEED, "FollowRequest", f"after instruments accounts types until_now corrections account_texts {rest}"),
         (FEED, "PositionError", "reason resume lake cluster"),
         (FEED, "Absent", "clusters"),
