@@ -35,7 +35,9 @@ func (s *Shard) Reserve(index uint64) error {
 }
 
 // HasReserved reports whether Reserve was called.
-func (s *Shard) HasReserved() bool { return s.owned.Load().bySymbol[journalStream] != nil }
+func (s *Shard) HasReserved() bool { return s.owned.Load().hasReserved() }
+
+func (o *ownedSet) hasReserved() bool { return o.bySymbol[journalStream] != nil }
 
 // Mark returns a mark and the epoch of its writer, or zeros.
 func (s *Shard) Mark(m Mark) (position, epoch uint64) {

@@ -126,7 +126,7 @@ func (s *Shard) CheckHere(sym record.Symbol) error { return s.owned.Load().moves
 // target may have a later writer already.
 func (s *Shard) CheckJournalHere() error {
 	set := s.owned.Load()
-	if err := set.moves.checkWrite(math.MaxUint64, accountStream); err != nil || !s.HasReserved() || set.hasJournal() {
+	if err := set.moves.checkWrite(math.MaxUint64, accountStream); err != nil || !set.hasReserved() || set.hasJournal() {
 		return err
 	}
 	_, err := s.find(accountStream)

@@ -71,9 +71,10 @@ func (s *Shard) findReadable(sym record.Symbol) (*instrument, error) {
 }
 
 // Assigned reports whether the shard owns an instrument, has released one, or has taken part in a move.
-func (s *Shard) Assigned() bool {
-	set := s.owned.Load()
-	return len(set.listed) > 0 || len(set.stubs) > 0 || set.moves.state != nil
+func (s *Shard) Assigned() bool { return s.owned.Load().isAssigned() }
+
+func (o *ownedSet) isAssigned() bool {
+	return len(o.listed) > 0 || len(o.stubs) > 0 || o.moves.state != nil
 }
 
 // HasStubs reports whether the shard has ever released an instrument.

@@ -84,11 +84,12 @@ func (s *Shard) find(sym record.Symbol) (*instrument, error) {
 	return nil, s.errNotListed(owned, sym)
 }
 
+// errNotListed judges by the set that lacked sym. The shard may have got a newer one since, which lists it.
 func (s *Shard) errNotListed(owned *ownedSet, sym record.Symbol) error {
 	e := rpcerr.New(storagepb.Code_CODE_NOT_OWNER, "instrument %s is not on this shard's list; look it up in the shard map", sym)
 	if stub := owned.stubs.Find(sym); stub != nil {
 		e = rpcerr.New(storagepb.Code_CODE_NOT_OWNER, "instrument %s was delisted and has left this shard, and its records are in %s; to list it again, put it back on this shard's list", sym, stub.Trim.Where)
-	} else if !s.Assigned() && !s.HasReserved() { // a shard with only patterns gets deliveries, but no assignment
+	} else if !owned.isAssigned() && !owned.hasReserved() { // a shard with only patterns gets deliveries, but no assignment
 		e = rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "the shard has not been assigned its instruments yet, such as %s", sym)
 	}
 	s.metrics.refused(e.Code)

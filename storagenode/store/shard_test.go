@@ -643,3 +643,16 @@ func heap() uint64 {
 	runtime.ReadMemStats(&m)
 	return m.HeapAlloc
 }
+
+// A reader looks into the list of a new shard, and the shard gets its instruments before the reader words its refusal.
+// "Not owner" would send the reader to another shard for good.
+func TestAReaderThatJustMissedTheFirstListTriesAgain(t *testing.T) {
+	s := mustOpen(t, vfs.NewMem(), "shard", smallOptions(t))
+	defer mustClose(t, s)
+	seen := s.owned.Load()
+	if err := errors.Join(s.SetOwned(1, []record.Symbol{sym}), s.Reserve(2)); err != nil {
+		t.Fatal(err)
+	}
+	wantCode(t, "the list that the reader saw", s.errNotListed(seen, sym), storagepb.Code_CODE_UNAVAILABLE)
+	wantCode(t, "the new list", s.errNotListed(s.owned.Load(), symbols[1]), storagepb.Code_CODE_NOT_OWNER)
+}
