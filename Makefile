@@ -28,11 +28,7 @@ UP_ARGS   ?= --dir data
 PROGRAMS  := ./cmd/operator ./cmd/storagenode ./cmd/exchange ./cmd/gateway ./cmd/countinghouse
 IMAGE     ?= countinghouse:dev
 LAKE_IMAGE ?= countinghouse-lake:dev
-SHARDS    ?= 1000
 BENCH_ARGS ?=
-TEST_ARGS ?=
-TIME      ?= 10m
-PKG       ?= ./...
 E2E_KILLS ?= 4
 RELEASE_COMMIT := cc2682ce
 # Only targets that need it ask git. That touches .git, and so would repeat the tests that read the whole tree.
@@ -41,7 +37,7 @@ STAMP      = -X github.com/countinghouse/countinghouse/version.Build=$(GIT_DESC)
 LDFLAGS    = -ldflags "-w $(STAMP)"
 
 .DEFAULT_GOAL := help
-.PHONY: help up countinghouse demo playground browser ccxt fix own-engine python trino test test-all test-ci test-rest test-hard kube check chart helm generate bench bench-quick build lake images lake-image release test-arm64 e2e e2e-long kind-up kind-down fuzz clean
+.PHONY: help up countinghouse demo playground browser ccxt fix own-engine python trino kube check chart helm generate bench bench-quick build lake images lake-image release test-arm64 e2e e2e-long kind-up kind-down fuzz clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -57,18 +53,6 @@ demo: countinghouse ## trade on one machine while a storage leader, a shard and 
 
 playground: build ## an exchange with a market that moves, and a page to watch it, until Ctrl-C
 	@$(BIN)/countinghouse playground
-
-test: ## the quick tests of the packages that have changed since they passed, with fault sweeps as samples (TEST_ARGS=-fresh: all; SWEEP_SEED=TEXT: other samples)
-	@$(GO) run ./lab/testkit/testrun $(TEST_ARGS)
-
-test-all: helm3 ## what test leaves out: test-ci and test-rest
-	@$(GO) run ./lab/testkit/testrun -all -shards $(SHARDS) $(TEST_ARGS)
-
-test-ci: helm3 ## the long scenarios, the race detector on the concurrent packages, a real API server with SHARDS shards, chart and alerts
-	@$(GO) run ./lab/testkit/testrun -ci -shards $(SHARDS) $(TEST_ARGS)
-
-test-rest: ## what CI leaves out: full sweeps, the rest of the race run, upgrades of running releases, S3 server, benchmarks' tests
-	@$(GO) run ./lab/testkit/testrun -rest $(TEST_ARGS)
 
 browser: build lake ## the pages of the playground and of up in a real browser (needs node, npm and chromium; pictures in bin/page)
 	cd gateways/web/browser && npm ci --no-audit --no-fund && node --test --test-concurrency=1 page.test.mjs up.test.mjs
@@ -115,9 +99,6 @@ $(BIN)/fix-trade: gateways/fix/quickfix/trade.cpp | build
 
 gateways/fix/jspurefix/node_modules/.package-lock.json: gateways/fix/jspurefix/package-lock.json
 	cd gateways/fix/jspurefix && npm ci --ignore-scripts --no-audit --no-fund
-
-test-hard: ## repeat tests for TIME with the race detector, under load: run it after changing concurrent code (PKG="./storagenode/wal ./lake/export" TEST_ARGS=-stall=250ms)
-	@$(GO) run ./lab/testkit/testrun -hard $(TIME) $(TEST_ARGS) $(PKG)
 
 kube: ## the Kubernetes API server and etcd that tests run against, from Go modules (minutes the first time)
 	$(GO) run ./lab/testkit/apiserver/build
@@ -272,3 +253,5 @@ kind-down: ## delete the cluster of kind-up
 
 clean: ## remove what the targets made
 	rm -rf $(BIN) bench/out
+
+include tools/tests.mk

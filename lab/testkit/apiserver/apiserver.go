@@ -57,7 +57,7 @@ func Main(m *testing.M) int {
 func Config(t *testing.T) *rest.Config {
 	t.Helper()
 	if !strings.HasPrefix(t.Name(), "TestAPIServer") {
-		t.Fatal("begin the test's name with TestAPIServer, so that `make test` leaves it to `make test-all`")
+		t.Fatal("begin the test's name with TestAPIServer, so that `make test-ci` runs it")
 	}
 	long.Needs(t, "a Kubernetes API server")
 	shared.Lock()

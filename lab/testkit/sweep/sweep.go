@@ -19,8 +19,7 @@ type Sample struct {
 	seed   uint64
 }
 
-// OneIn returns a sample with one of each n consecutive cases under -short, and otherwise with all. Call it in the test
-// function itself: that is how `make test-all` finds the sweeps.
+// OneIn returns a sample with one of each n consecutive cases under -short, and otherwise with all.
 func OneIn(t *testing.T, n int) Sample {
 	t.Helper()
 	if !testing.Short() {
