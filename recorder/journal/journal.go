@@ -115,6 +115,9 @@ type Outbox interface {
 	Read(after uint64, most int) ([]record.Record, error)
 	// Await blocks until Published has passed a position, d has passed, or ctx ends.
 	Await(ctx context.Context, after uint64, d time.Duration)
+	// Linger waits for d, and returns true. It returns false as soon as somebody waits until a record after a position
+	// is durable, or ctx ends.
+	Linger(ctx context.Context, after uint64, d time.Duration) bool
 }
 
 // Config is what the Writer and the Senders of one exchange share.

@@ -92,12 +92,15 @@ const gatherSteps = 8
 
 // gather delays the next commit while records keep arriving. A commit costs far more processor time than its records, and
 // a writer that commits as often as it can takes that time from the orders. It waits only if records have arrived during
-// the last commit, and only while more do, so a lone order waits for nothing.
+// the last commit, only while more do, and never while somebody waits until one of them is durable.
 func (w *Writer) gather(ctx context.Context, lastSent time.Time, stored uint64, spacing time.Duration) {
 	step := spacing / 2
 	for seen := stored; w.Host.Since(lastSent) < gatherSteps*step; {
 		published := w.Outbox.Published()
-		if published == seen || published-stored >= frame.RecordsMax || !w.Host.Sleep(ctx, step) {
+		if published == seen || published-stored >= frame.RecordsMax {
+			return
+		}
+		if hasLingered := w.Outbox.Linger(ctx, stored, step); !hasLingered {
 			return
 		}
 		seen = published

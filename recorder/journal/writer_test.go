@@ -22,6 +22,7 @@ type steadyOutbox struct {
 	began         time.Time
 	durable, read uint64
 	waited        time.Duration // by all durable records together
+	isAwaited     bool          // somebody waits for each record
 }
 
 func (o *steadyOutbox) Published() uint64 { return uint64(time.Since(o.began) / publishEvery) }
@@ -32,6 +33,10 @@ func (o *steadyOutbox) age(g uint64) time.Duration {
 
 func (o *steadyOutbox) Await(ctx context.Context, after uint64, _ time.Duration) {
 	task.Host{}.Sleep(ctx, -o.age(after+1))
+}
+
+func (o *steadyOutbox) Linger(ctx context.Context, _ uint64, d time.Duration) bool {
+	return !o.isAwaited && task.Host{}.Sleep(ctx, d)
 }
 
 func (o *steadyOutbox) Read(after uint64, _ int) (rs []record.Record, _ error) {
@@ -111,6 +116,10 @@ func TestCommitsAreSpacedOnlyUnderLoad(t *testing.T) {
 		busy, lone := &steadyOutbox{began: time.Now()}, &loneOutbox{steadyOutbox: steadyOutbox{began: time.Now()}}
 		if loaded, alone := period(busy, busy), period(lone, &lone.steadyOutbox); loaded != 8*time.Millisecond || alone != time.Millisecond+publishEvery {
 			t.Errorf("a commit every %v under load, and every %v for lone orders", loaded, alone)
+		}
+		awaited := &steadyOutbox{began: time.Now(), isAwaited: true}
+		if got := period(awaited, awaited); got != time.Millisecond {
+			t.Errorf("a commit every %v while callers wait, although one takes a millisecond", got)
 		}
 	})
 }

@@ -25,6 +25,7 @@ const (
 	headerBytes     = 256
 	headerCopyB     = 512
 	publishedOffset = 1024
+	awaitedOffset   = 1032
 	bootIDBytes     = 40
 	clusterBytes    = 64
 )

@@ -139,6 +139,11 @@ func (b *buffer) Await(ctx context.Context, after uint64, d time.Duration) {
 	}
 }
 
+// Linger implements journal.Outbox. No caller waits for a replica's records.
+func (b *buffer) Linger(ctx context.Context, _ uint64, d time.Duration) bool {
+	return b.host.Sleep(ctx, d)
+}
+
 // count adds seqs that are durable, and returns all of them if they account for every durable record.
 func (b *buffer) count(reached map[record.Symbol]uint64) (globalSeq uint64, lastSeqs map[record.Symbol]uint64) {
 	b.mu.Lock()

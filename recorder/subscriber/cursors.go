@@ -129,3 +129,17 @@ func (c *position) Await(ctx context.Context, after uint64, d time.Duration) {
 		}
 	}
 }
+
+// Linger implements journal.Outbox.
+func (c *position) Linger(ctx context.Context, after uint64, d time.Duration) bool {
+	for until := time.Now().Add(d); ; {
+		rung := c.of.grown()
+		if c.Awaited() > after {
+			return false
+		}
+		isRung := task.Host{}.Wait(ctx, time.Until(until), rung)
+		if !isRung {
+			return ctx.Err() == nil
+		}
+	}
+}

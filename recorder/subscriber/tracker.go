@@ -127,9 +127,10 @@ func (t *Tracker) follow(ctx context.Context) error {
 	return nil
 }
 
-// hurry is called for each new waiter. If it is the only one, hurry wakes the senders, whose next poll may be a
-// millisecond away. With more waiters, the senders are busy anyway.
-func (t *Tracker) hurry() {
+// hurry is called for each new waiter. If it is the only one, hurry wakes the journal's writer, which may be gathering or
+// between two polls. With more waiters, that writer is busy anyway.
+func (t *Tracker) hurry(globalSeq uint64) {
+	t.config.Outbox.NoteAwaited(globalSeq)
 	if local := t.local.Load(); local != nil { // it calls poll itself
 		if t.whole.waiters() == 1 {
 			local.Ring()
@@ -182,13 +183,13 @@ func (t *Tracker) Durable() uint64 {
 func (t *Tracker) OnDurable(globalSeq uint64, done func(error)) {
 	t.poll()
 	t.whole.notify(globalSeq, done)
-	t.hurry()
+	t.hurry(globalSeq)
 }
 
 // WaitDurable is the blocking form of OnDurable. It also fails when ctx ends.
 func (t *Tracker) WaitDurable(ctx context.Context, globalSeq uint64) error {
 	t.poll()
-	if err := t.whole.waitAnd(ctx, globalSeq, t.hurry); err != nil {
+	if err := t.whole.waitAnd(ctx, globalSeq, func() { t.hurry(globalSeq) }); err != nil {
 		return fmt.Errorf("subscriber: record %d: %w", globalSeq, err)
 	}
 	return nil

@@ -189,6 +189,7 @@ func (a *active) Grown(uint64) <-chan struct{} {
 }
 
 func (a *active) WaitDurable(ctx context.Context, globalSeq uint64) error {
+	a.outbox.awaited = max(a.outbox.awaited, globalSeq)
 	if a.x.Park(ctx, forever, func() bool { return a.Durable() >= globalSeq || a.cause != nil }); a.Durable() >= globalSeq {
 		return nil
 	}

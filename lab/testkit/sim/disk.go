@@ -135,6 +135,7 @@ type outbox struct {
 	// Invariant: oldest ≤ durable ≤ records.end().
 	oldest  uint64
 	durable uint64
+	awaited uint64 // the last record that somebody has waited for
 	opens   uint64
 	granted uint64 // the incarnation of the last permit
 	grown   chan struct{}
@@ -230,4 +231,10 @@ func (c cursor) Read(after uint64, most int) ([]record.Record, error) {
 
 func (c cursor) Await(ctx context.Context, after uint64, d time.Duration) {
 	c.Park(ctx, d, func() bool { return c.Published() > after })
+}
+
+func (c cursor) Linger(ctx context.Context, after uint64, d time.Duration) bool {
+	isAwaited := func() bool { return c.awaited > after }
+	c.Park(ctx, d, isAwaited)
+	return !isAwaited() && ctx.Err() == nil
 }
