@@ -15,7 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/spreadsheet"
 )
 
-const askForLess = "add a condition or a LIMIT, or use a PostgreSQL client"
+const askForLess = "add a condition or a LIMIT, ask for format=csv, or use a PostgreSQL client"
 
 var (
 	errTooMany  = invalid("the result has more than %d rows: %s", rowsMax, askForLess)
@@ -30,15 +30,16 @@ type result struct {
 	json          *json.Encoder // nil for CSV
 	isRaw         bool          // CSV has no marks for spreadsheets
 	types         []uint32
-	rows, rowsMax int
+	rows, rowsMax int // of JSON
+	sendPart      func([]byte) error
 }
 
-func newResult(q *question, fields []pgconn.FieldDescription) *result {
+func newResult(q *question, fields []pgconn.FieldDescription, sendPart func([]byte) error) *result {
 	type column struct {
 		Name string `json:"name"`
 		Type string `json:"type"`
 	}
-	r := &result{rowsMax: cmp.Or(q.maxRows, rowsMax), isRaw: q.isRaw}
+	r := &result{rowsMax: cmp.Or(q.maxRows, rowsMax), isRaw: q.isRaw, sendPart: sendPart}
 	var columns []column
 	var names []string
 	known := pgtype.NewMap()
@@ -71,21 +72,29 @@ func typeName(known *pgtype.Map, oid uint32) string {
 
 // add leaves the result as it was if the row does not fit.
 func (r *result) add(values [][]byte) error {
+	if r.json == nil {
+		r.addCSV(values)
+		return r.sendIfFull()
+	}
 	if r.rows == r.rowsMax {
 		return errTooMany
 	}
 	before := r.text.Len()
-	if r.json == nil {
-		r.addCSV(values)
-	} else {
-		r.addJSON(values)
-	}
+	r.addJSON(values)
 	if r.text.Len() > resultBytesMax {
 		r.text.Truncate(before)
 		return errTooLarge
 	}
 	r.rows++
 	return nil
+}
+
+func (r *result) sendIfFull() error {
+	if r.text.Len() <= resultBytesMax {
+		return nil
+	}
+	defer r.text.Reset()
+	return r.sendPart(r.text.Bytes())
 }
 
 func (r *result) textOf(column int, value []byte) string {

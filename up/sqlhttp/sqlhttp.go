@@ -1,7 +1,7 @@
 // Package sqlhttp passes a statement from an HTTP request to the SQL server, which only reads.
 //
-// Each request has a connection of its own, so no setting outlasts it. The whole result is gathered before the answer begins,
-// so a statement that fails at its last row still gets an error status.
+// Each request has a connection of its own, so no setting outlasts it. The result is gathered before the answer begins, so a
+// statement that fails at its last row still gets an error status. Only a long CSV is sent in parts; see reply.
 package sqlhttp
 
 import (
@@ -10,9 +10,9 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -33,7 +33,8 @@ const (
 
 	turnWait      = 2 * time.Second  // for one of those calls to end
 	loginWait     = 5 * time.Second  // for the SQL server
-	statementWait = time.Minute      // from the login to the last row
+	statementWait = time.Minute      // from the login to the last row, or to the first part
+	partsWait     = 15 * time.Minute // from the first part to the last
 	transferWait  = 30 * time.Second // for a request's body, and for the caller to take the answer
 )
 
@@ -60,20 +61,16 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer func() { <-s.turns }()
-	text, err := s.ask(r.Context(), q)
+	ctx, cancel := context.WithCancelCause(r.Context())
+	defer cancel(nil)
+	to := newReply(w, q.wantsCSV, cancel)
+	defer to.limit.Stop()
+	text, err := s.ask(ctx, q, to)
 	if err != nil {
-		httpapi.Refuse(w, err)
+		to.fail(err)
 		return
 	}
-	header := w.Header()
-	header.Set("Content-Type", "application/json")
-	if q.wantsCSV {
-		header.Set("Content-Type", "text/csv; charset=utf-8")
-	}
-	header.Set("Cache-Control", "no-store")
-	header.Set("Content-Length", strconv.Itoa(len(text)))                            // the caller can tell a broken transfer
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(transferWait)) // if it fails, so does the write
-	_, _ = w.Write(text)                                                             // the caller has gone
+	to.finish(text)
 }
 
 // Check returns why the SQL server lets nobody in, or nil.
@@ -140,32 +137,31 @@ func configOf(address string) (*pgconn.Config, error) {
 	return config, nil
 }
 
-// ask returns the body of the answer. If ctx ends first, pgconn asks the SQL server to cancel the statement.
-func (s *Server) ask(ctx context.Context, q *question) ([]byte, error) {
+// ask returns the rest of the answer's body. If ctx ends first, pgconn asks the SQL server to cancel the statement.
+func (s *Server) ask(ctx context.Context, q *question, to *reply) ([]byte, error) {
 	conn, err := s.connect(ctx, q.settings)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, statementWait)
-	defer cancel()
 	defer conn.Close(ctx)
-	text, err := run(ctx, conn, q)
+	text, err := run(ctx, conn, q, to)
 	if _, isExplained := status.FromError(err); isExplained {
 		return text, err
 	}
 	if refusal, is := errors.AsType[*pgconn.PgError](err); is {
+		refusal.Message += placeIn(q.sql, int(refusal.Position))
 		return nil, statusOf(refusal)
 	}
 	if _, isLong := errors.AsType[*pgproto3.ExceededMaxBodyLenErr](err); isLong {
-		return nil, errTooLarge
+		return nil, invalid("a row has more than %d MiB: use a PostgreSQL client", resultBytesMax>>20)
 	}
-	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	if errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
 		return nil, status.Errorf(codes.DeadlineExceeded, "the statement was cancelled after %.0f s: add a condition on time, or use a PostgreSQL client", statementWait.Seconds())
 	}
 	return nil, status.Error(codes.Unavailable, "the connection to the SQL server has ended before the result: call again")
 }
 
-func run(ctx context.Context, conn *pgconn.PgConn, q *question) ([]byte, error) {
+func run(ctx context.Context, conn *pgconn.PgConn, q *question, to *reply) ([]byte, error) {
 	statement, err := conn.Prepare(ctx, "", q.sql, nil)
 	switch {
 	case err != nil:
@@ -178,7 +174,7 @@ func run(ctx context.Context, conn *pgconn.PgConn, q *question) ([]byte, error) 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	rows := conn.ExecPrepared(ctx, "", q.parameters, nil, nil)
-	result := newResult(q, rows.FieldDescriptions())
+	result := newResult(q, rows.FieldDescriptions(), to.sendPart)
 	for rows.NextRow() {
 		if full := result.add(rows.Values()); full != nil {
 			cancel()
@@ -193,6 +189,16 @@ func run(ctx context.Context, conn *pgconn.PgConn, q *question) ([]byte, error) 
 		return nil, err
 	}
 	return result.end(false), nil
+}
+
+// placeIn words an error's position, which counts characters from 1. It returns "" for none.
+func placeIn(sql string, position int) string {
+	if position < 1 {
+		return ""
+	}
+	characters := []rune(sql)
+	lines := strings.Split(string(characters[:min(position-1, len(characters))]), "\n")
+	return fmt.Sprintf(", in line %d, column %d", len(lines), utf8.RuneCountInString(lines[len(lines)-1])+1)
 }
 
 // codesByState maps the beginnings of SQLSTATEs to gRPC codes. All others mean a fault of the statement.

@@ -1,9 +1,11 @@
 package sqlhttp
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -31,7 +33,7 @@ func (d *database) server() *Server {
 	return s
 }
 
-// serve knows the statements "rows COUNT BYTES", "echo", "late", "torn", "forever" and "set".
+// serve knows the statements "rows COUNT BYTES", "echo", "late", "torn", "forever" and "set". Each takes a count and bytes too.
 func (d *database) serve(conn net.Conn) {
 	defer conn.Close()
 	b := pgproto3.NewBackend(conn, conn)
@@ -69,7 +71,7 @@ func (d *database) serve(conn net.Conn) {
 			}
 		case *pgproto3.Execute:
 			count := 1
-			if words[0] == "rows" {
+			if len(words) == 3 {
 				count, _ = strconv.Atoi(words[1])
 				size, _ := strconv.Atoi(words[2])
 				row[1] = []byte(strings.Repeat("x", size))
@@ -81,6 +83,8 @@ func (d *database) serve(conn net.Conn) {
 			case "torn":
 				b.Flush()
 				return
+			case "select\n\u4e00":
+				b.Send(&pgproto3.ErrorResponse{Severity: "ERROR", Code: "42601", Message: "syntax error", Position: 10})
 			case "forever":
 				ready = nil
 			case "late":
@@ -135,7 +139,8 @@ func TestAResultIsWholeOrSaysWhyNot(t *testing.T) {
 		{"maxRows=2", "rows 3 0", "200", "[\n[\"-1\",\"\",null],\n[\"-1\",\"\",null]\n],\"truncated\":true"},
 		{"maxRows=20", "rows 2 9000000", "200", "null]\n],\"truncated\":true"},
 		{"", "rows 100001 0", "400", "100000 rows"},
-		{"format=csv", "rows 2 9000000", "400", "16 MiB"},
+		{"", "rows 2 9000000", "400", "16 MiB"},
+		{"", "select\n\u4e00 wrong", "400", "syntax error, in line 2, column 3"},
 		{"", "rows 1 17000000", "400", "16 MiB"},
 		{"", "late", "400", `overflow (SQLSTATE 22003)\nRound it.`},
 		{"", "torn", "503", "before the result"},
@@ -156,6 +161,28 @@ func TestAResultIsWholeOrSaysWhyNot(t *testing.T) {
 	}
 	s.dial = func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("refused") }
 	expect(t, post(t.Context(), s, "", "one"), "503", "does not answer")
+}
+
+func TestALongCSVComesInPartsAndBreaksOffAtAFailure(t *testing.T) {
+	web := httptest.NewServer(new(database).server())
+	defer web.Close()
+	read := func(sql string) (lines int, err error) {
+		response, err := web.Client().Post(web.URL+Path+"?format=csv", "text/plain", strings.NewReader(sql))
+		if err != nil || response.StatusCode != http.StatusOK {
+			t.Fatalf("%s: %v, %v", sql, response, err)
+		}
+		defer response.Body.Close()
+		text, err := io.ReadAll(response.Body)
+		return bytes.Count(text, []byte("\n")), err
+	}
+	if lines, err := read("rows 100001 200"); lines != 100002 || err != nil {
+		t.Errorf("%d lines, %v", lines, err)
+	}
+	for _, sql := range []string{"late 3 9000000", "torn 3 9000000"} {
+		if lines, err := read(sql); !errors.Is(err, io.ErrUnexpectedEOF) {
+			t.Errorf("%s: the caller takes %d lines for the whole result: %v", sql, lines, err)
+		}
+	}
 }
 
 func TestLongStatementsAreBoundedAndCancelled(t *testing.T) {

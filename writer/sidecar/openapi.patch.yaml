@@ -118,7 +118,7 @@ paths:
       tags: [Sql]
       description: >-
         Query runs one read-only statement in PostgreSQL's dialect. A body that is not JSON is the statement itself.
-        The statement is cancelled after a minute, or when the caller hangs up. A result of more than 100,000 rows or 16 MiB is refused.
+        The statement is cancelled after a minute, or when the caller hangs up. JSON of more than 100,000 rows or 16 MiB is refused. A longer CSV is sent in parts for up to 15 minutes, and a failure then breaks the connection.
       operationId: Sql_Query
       parameters:
         - name: format
