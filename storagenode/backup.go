@@ -77,7 +77,7 @@ func (n *exporterNotes) problem(lead <-chan struct{}, state *storagepb.JournalSt
 	case isBehind && silence >= exporterSilence && state.Exported == 0:
 		return storagepb.NoBackup
 	case isBehind && silence >= exporterSilence:
-		return fmt.Sprintf("no exporter has reported for %v: start it, or read its log", silence.Round(time.Second))
+		return fmt.Sprintf("no exporter has reported for %v%s", silence.Round(time.Second), storagepb.RunExporter)
 	}
 	return n.export.problem
 }

@@ -167,6 +167,7 @@ func (v *venue) stateOf(ctx context.Context, l listed) clusterState {
 	if err != nil {
 		return v.downState(l, errors.New(status.Convert(err).Message()))
 	}
+	s.Backup.Problem = backupProblem(s.Backup.Problem, v.up.dirOf(l.Cluster), l.LakeDir())
 	if _, err := program.Beside("exporter"); err != nil {
 		s.Backup.Problem = err.Error()
 	}

@@ -10,8 +10,16 @@ func (x *JournalState) Backup() *Backup {
 	return &Backup{Exported: x.Exported, LagRecords: x.End - min(x.Exported, x.End), Problem: x.BackupProblem, UnfinishedRows: x.UnfinishedRows}
 }
 
+// Parts of a backup's problem, by which up words it for its own users.
+const (
+	// RunExporter ends the problem if no exporter is heard.
+	RunExporter = ": run the program exporter, or read its log"
+	// OtherLake is in the problem if the exporter writes to another lake than the cluster knows.
+	OtherLake = "this lake is not the backup"
+)
+
 // NoBackup is the problem of a cluster whose records no exporter has taken.
-const NoBackup = "no lake has the records: run the program exporter, or read its log"
+const NoBackup = "no lake has the records" + RunExporter
 
 // AwaitsFirstExport reports whether there are records, and no exporter has said anything yet.
 func (x *Backup) AwaitsFirstExport() bool {

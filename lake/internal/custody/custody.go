@@ -15,7 +15,7 @@ import (
 )
 
 // ErrNotBackup means that another lake is registered, or none.
-var ErrNotBackup = errors.New(`this lake is not the backup, so it neither holds nor releases trims: "countinghouse lake adopt --shards FILE --lake LAKE" makes it the backup` +
+var ErrNotBackup = errors.New(storagepb.OtherLake + `, so it neither holds nor releases trims: "countinghouse lake adopt --shards FILE --lake LAKE" makes it the backup` +
 	` (on Kubernetes, see "The lake is lost" in docs/repair/README.md)`)
 
 // Lake is a lake whose records the caller has found to be those of the shards.
