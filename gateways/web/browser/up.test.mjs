@@ -1,13 +1,14 @@
 // Drives the page of countinghouse up in a real browser. `make browser` runs it. The tests share one directory, in this order.
 // The README's picture, docs/start/up.png, is up-readme.png after pngquant.
 import assert from 'node:assert/strict'
-import { execFileSync, spawn } from 'node:child_process'
+import { execFile, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { createInterface } from 'node:readline'
 import { after, afterEach, before, test } from 'node:test'
+import { promisify } from 'node:util'
 import { launch, pictures } from './browser.mjs'
 
 const root = mkdtempSync(`${tmpdir()}/up-page-`), errors = [], called = new Set()
@@ -77,9 +78,11 @@ function trade(instrument, ms = Date.now()) {
   } }] }
 }
 
-async function fitsAPhone(name) {
+async function fitsAPhone(name, check = async () => {}) {
   await page.setViewportSize({ width: 400, height: 800 })
-  const tooWide = await page.$$eval('html, section', all => all.filter(e => e.scrollWidth > e.clientWidth).map(e => e.id || e.tagName))
+  const mustFit = 'html, section, #depth, #account, #tape td, #tape button, #plot th, #plot td'
+  const tooWide = await page.$$eval(mustFit, all => all.filter(e => e.scrollWidth > e.clientWidth).map(e => e.id || e.textContent))
+  await check()
   await picture(name)
   await page.setViewportSize({ width: 1280, height: 800 })
   assert.deepEqual(tooWide, [])
@@ -125,8 +128,89 @@ test('a bust shows on the tape, and takes its trade out of the candles and of pu
   await shows('#tape tbody tr:first-child', /OOPSbust75.*undoes an earlier trade/)
   await page.click('#tape tbody button')
   await shows('#chart .answer', 'high 7.5 · low 7.5 · close 7.5')
+  await shows('#tape tbody tr.undone', /OOPSbusted75/)
   const ids = async (column, table) => (await sql(`select ${column} from ${table} where instrument = 'OOPS' order by global_seq`)).rows.flat()
   assert.deepEqual([await ids('trade_id', 'trades'), await ids('trade_id', 'busts'), await ids('trade_text', 'stored.trades')], [['kept'], ['wrong'], ['kept', 'wrong']])
+
+  await publish('example', [{ events: [{ instrument: 'OOPS', bust: kept }] }])
+  await shows('#chart .answer', 'It has no trades that stand.')
+})
+
+test('it shows depth, open orders and fills, and whole names and numbers on a phone', async () => {
+  const instrument = 'SHIB/USDT:USDT-PERPETUAL', order = (orderText, side, price) => ({ instrument, order: { orderText, accountText: 'alice', side, price, quantity: '900000000' } })
+  const fill = { tradeText: 'big', price: '0.00001234', quantity: '813000000', takerSide: 'sell', makerOrderText: 'bid', makerAccountText: 'alice', makerFee: '1.5', makerFeeAsset: 'USDT' }
+  await publish('example', [{ events: [order('bid', 'buy', '0.00001234'), order('ask', 'sell', '0.00001236'), { instrument, trade: fill }] }])
+  await page.click(`#tape button:text-is("${instrument}")`)
+  await page.click('#present summary')
+  await page.fill('#account input', 'alice')
+  await shows('#depth tbody', 'sell0.00001236900,000,0001buy0.0000123487,000,0001')
+  await shows('#open-orders', /sell0.00001236900,000,000open.*buy0.0000123487,000,000open/)
+  await shows('#fills', 'buy0.00001234813,000,0001.5 USDT')
+  await picture('present')
+  assert.ok(await page.$eval('#tape', e => e.scrollWidth <= e.clientWidth))
+  await fitsAPhone('present-phone')
+  await page.click('#present summary')
+})
+
+test('a statement survives a reload and an example, and a link does not run it', async () => {
+  const mine = 'select 12.50::numeric(38, 24) as price from trades limit 100', box = page.locator('#sql textarea')
+  await ask(mine)
+  await shows('#rows td', /^12.5$/)
+  await page.click('#periods :text-is("1h")')
+  await page.reload()
+  await shows('#periods [aria-pressed=true]', '1h')
+  await shows('#tables summary', 'Both sides of each trade')
+  assert.equal(await page.inputValue('#chart select'), 'main/SHIB/USDT:USDT-PERPETUAL')
+  assert.deepEqual([await box.inputValue(), await page.textContent('#sql .answer')], [mine, ''])
+
+  await page.click('#examples :text("Turnover")')
+  await box.press('ControlOrMeta+z')
+  assert.equal(await box.inputValue(), mine)
+  await box.fill('select')
+  await page.selectOption('#earlier', mine)
+  assert.equal(await box.inputValue(), mine)
+
+  await page.click('#tables summary:has(b:text-is("fills"))')
+  for (const name of ['account', 'fee']) await page.click(`#tables details[open] button:text-is("${name}")`)
+  assert.equal(await box.inputValue(), `${mine} account fee`)
+})
+
+// inked reports whether the chart has a line's colour at a part of its width.
+const inked = share => page.$eval('#plot canvas', (canvas, share) => {
+  const { data } = canvas.getContext('2d').getImageData(Math.round(canvas.width * share), 0, 1, canvas.height)
+  return data.some((blue, i) => i % 4 === 2 && blue - data[i - 2] > 100)
+}, share)
+
+test('a chart has gaps, the largest lines, a line for each group, and values', async () => {
+  const draws = async (sql, text) => {
+    await ask(sql)
+    await shows('#sql .answer', /rows in/)
+    await page.click('#aschart')
+    await shows('#plot', text)
+  }
+  const hour = n => `timestamp '2026-01-01' + ${n} * interval 1 hour as hour`
+  await draws(`select ${hour('h')}, 1200000 + h as turnover from (values (0), (1), (2), (23), (24)) t(h)`, 'hour 2026-01-02 00:00:00● turnover 1,200,024')
+  assert.deepEqual([await inked(0.5), await inked(0.975)], [false, true])
+  assert.doesNotMatch(await page.textContent('#plot'), /UTC/)
+  await page.press('#plot canvas', 'ArrowLeft')
+  await shows('#plot', 'hour 2026-01-01 23:00:00● turnover 1,200,023')
+  await page.hover('#plot canvas', { position: { x: 1, y: 50 } })
+  await shows('#plot', 'turnover 1,200,000')
+  await picture('gap')
+
+  await draws(`select ${hour('h')}, 'I' || chr((65 + i)::int) as instrument, pow(2, i) + h as turnover from range(3) a(h), range(12) b(i) order by 2`, /● IL 2050.*8 largest of 12/)
+  await draws(`select ${hour('h')}, side, instrument, h + 1 as turnover from range(9) a(h), (values ('buy'), ('sell')) b(side), (values ('A'), ('B')) c(instrument)`, 'sell · B 9')
+  assert.equal(await page.locator('#plot [role=status] span').count(), 5)
+  for (const name of ['account', 'who']) {
+    await draws(`select ${hour('h')}, ${name}, h * 1.5 + ${name} - 1000 as turnover from range(3) a(h), range(1001, 1003) b(${name})`, /● 1002 5.*● 1001 4/)
+  }
+  await fitsAPhone('lines-phone')
+  await draws(`select ${hour('h // 2')}, h * 1.5 as price from range(6) a(h)`, 'drawn as dots')
+
+  await draws("select name, 813000000 / n as turnover from (values ('SHIB/USDT:USDT-PERPETUAL', 1), ('SHIB/USDT:USDC-PERPETUAL', 2)) t(name, n)", 'USDC')
+  await picture('bars')
+  await fitsAPhone('bars-phone', async () => assert.ok((await page.locator('#plot td div').first().boundingBox()).width > 300))
+  await page.click('#astable')
 })
 
 test('SQL is exact, only reads, says when rows are missing, and can be cancelled', async () => {
@@ -134,9 +218,20 @@ test('SQL is exact, only reads, says when rows are missing, and can be cancelled
   assert.deepEqual((await sql('select to_timestamp(0)', '?timeZone=Asia/Shanghai')).rows, [['1970-01-01 08:00:00+08']])
   assert.match((await sql('delete from trades')).message, /only read/)
   await ask('from range(1500)')
-  await shows('#sql .answer', 'Only the first 1,000 rows')
+  await shows('#cut', 'Only the first 1,000 rows')
+  await page.route('**/v1/sql?format=csv', () => {}, { times: 1 }) // it never answers
+  await page.click('#save')
+  await page.click('#cancel')
+  await shows('#sql .answer', 'Cancelled.')
+  await shows('#cut', 'Only the first 1,000 rows')
+
+  await ask("select range, repeat('豆', 50) || chr(10) as name from range(120000)")
+  await shows('#rows', '豆')
   const [download] = await Promise.all([page.waitForEvent('download'), page.click('#save')])
-  assert.equal(readFileSync(await download.path(), 'utf8').trim().split('\n').length, 1501)
+  await shows('#sql .answer', 'Saved 120,000 rows.')
+  const saved = readFileSync(await download.path())
+  assert.ok(saved.length > 16 << 20)
+  assert.ok(saved.toString().startsWith('\ufeffrange,name\n0,"豆') && saved.toString().endsWith(`119999,"${'豆'.repeat(50)}\n"\n`))
 
   const isRunning = async () => (await sql("from pg_stat_activity where state = 'active' and query like 'select sum(hash%'")).rows.length > 0
   await ask('select sum(hash(range)) from range(1000000000000)')
@@ -148,6 +243,50 @@ test('SQL is exact, only reads, says when rows are missing, and can be cancelled
   await page.fill('aside input', 'rebate')
   await shows('#tables details[open] div', 'A rebate is negative.')
   await page.fill('aside input', '')
+})
+
+test("it opens on an import's whole year, moves through it, and follows a replacement and an undo", async () => {
+  const day = 86_400_000, file = `${root}/year.csv`
+  const importing = (...flags) => promisify(execFile)('../../../bin/countinghouse', ['import', '--dir', `${root}/first`, ...flags])
+  const write = add => writeFileSync(file, 'time,instrument,trade_id,price,quantity,taker_side\n' + Array.from({ length: 4 * 365 }, (_, i) =>
+    `${new Date(Date.UTC(2025, 0) + i * day / 4).toISOString()},PAST,${i + 1},${add + Math.round(1000 + i / 2 + 60 * Math.sin(i / 9))},1,buy\n`).join(''))
+  write(0)
+  await importing(file)
+  await page.goto('about:blank')
+  await page.goto(`http://${address}/#instrument=history/PAST`)
+  await shows('#periods [aria-pressed=true]', '1w')
+  await shows('#chart .answer', '2025-12-29')
+  await picture('year')
+  await fitsAPhone('year-phone')
+  await page.click('#periods :text-is("1mo")')
+  await shows('#chart .answer', /^2025-12 · .*quantity\s124$/)
+
+  await page.click('#periods :text-is("1h")')
+  await shows('#chart .answer', '2025-12-31 18:00')
+  await page.press('#chart canvas', 'Home')
+  await shows('#chart .answer', '2025-01-')
+  await page.hover('#chart canvas', { position: { x: 10, y: 50 } })
+  await shows('#chart .answer', '2025-01-01')
+  await page.click('#periods :text-is("1d")')
+  await page.click('#newest')
+  await shows('#chart .answer', '2025-12-31')
+  await page.dragAndDrop('#chart canvas', '#chart canvas', { sourcePosition: { x: 10, y: 50 }, targetPosition: { x: 490, y: 50 } })
+  await page.mouse.move(0, 0)
+  await shows('#chart .answer', '2025-11-01')
+  await page.press('#chart canvas', 'ArrowLeft')
+  await shows('#chart .answer', '2025-10-31')
+  await page.press('#chart canvas', 'End')
+
+  const shown = () => page.locator('#tape tbody tr', { hasText: 'PAST' }).allTextContents()
+  await shows('#tape', 'PAST')
+  write(5000)
+  await importing('--replace', file)
+  await shows('#chart .answer', 'close 6,')
+  await shows('#tape', 'PASTbuy6,')
+  assert.deepEqual((await shown()).filter(row => !row.includes('buy6,')), [])
+  await importing('--undo', file)
+  await page.locator('#tape tbody tr', { hasText: 'PAST' }).first().waitFor({ state: 'detached' })
+  await page.locator('#chart .answer', { hasText: 'close 6,' }).waitFor({ state: 'detached' })
 })
 
 test('it calls only described routes, no page publishes, and other sites read nothing', async t => {
@@ -181,12 +320,14 @@ test('it says when it has lost the server', async () => {
 test('it keeps up with two busy engines, and each example runs', async () => {
   await start('venue', '--engine', 'spot', '--engine', 'futures')
   await shows('#engines', /spot.*futures/) // the page comes back by itself
+  assert.equal(await page.locator('#chart option, #tape tbody tr').count(), 0)
+  assert.doesNotMatch(await page.textContent('#chart .answer'), /close/)
   const now = Date.now(), past = n => Array.from({ length: n }, (_, i) => now - (n - i) * 6e6 / n)
   await publish('futures', past(1000).map(ms => trade('BTC-PERP', ms - 60_000)))
   await publish('spot', past(3000).map((ms, i) => trade(i % 3 === 0 ? 'ETH-USD' : 'BTC-USD', ms)))
   await shows('#tape', 'ETH-USD')
   await page.selectOption('#chart select', 'spot/BTC-USD')
-  await page.click('#spans :text-is("1m")')
+  await page.click('#periods :text-is("1m")')
   await shows('#chart .answer', `close ${Math.floor(prices['BTC-USD'] / 1000)},`)
   for (const example of await page.locator('#examples button').all()) {
     await example.click()

@@ -41,11 +41,17 @@ const wide = 8, bottom = 18
 
 const localTime = (bar, ms) => bar.time % (ms * 12) === 0 ? new Date(bar.time).toLocaleTimeString('en-GB').slice(0, ms < 60000 ? 8 : 5) : ''
 
+// candleLayout returns the x at which the candles end, the width of one, and how many fit.
+export function candleLayout(canvas, bars, decimals) {
+  const widthOfDigit = 7, longest = bars.reduce((most, b) => Math.max(most, Number(b.high).toFixed(decimals).length), 0)
+  const edge = canvas.clientWidth - Math.max(58, 10 + longest * widthOfDigit)
+  return { edge, wide, room: Math.max(1, Math.floor(edge / wide)) }
+}
+
 // candles draws the newest bars that fit, and returns the one under x. label returns the text below a bar, or ''.
-export function candles(canvas, bars, ms, decimals, x, label = localTime) {
+export function candles(canvas, bars, ms, decimals, x, label = localTime, { edge, room } = candleLayout(canvas, bars, decimals)) {
   const { c, width, height } = surface(canvas)
-  const right = Math.max(58, 14 + c.measureText(Number(bars.at(-1)?.high).toFixed(decimals)).width)
-  const room = Math.max(1, Math.floor((width - right) / wide)), shown = bars.slice(-room)
+  const right = width - edge, shown = bars.slice(-room)
   if (!shown.length) return null
   const low = Math.min(...shown.map(b => +b.low)), high = Math.max(...shown.map(b => +b.high)), most = Math.max(...shown.map(b => b.volume))
   const pad = (high - low) * 0.06 || Math.abs(high) / 1000 || 1, lots = height * 0.16, area = height - bottom - lots - 6

@@ -52,10 +52,10 @@ export function paced(work, ratio = 15) {
   }
 }
 
-// millisOf reads a date or a time of SQL. One without a zone counts as UTC.
+// millisOf reads a date or a time of SQL as a clock shows it, and leaves its zone out. The page's own queries ask for UTC.
 export function millisOf(text) {
-  const [, day, time = '00:00:00', hours = '+00', minutes = '00'] = /^(\S+)(?: ([\d:.]+)(?:([+-]\d\d)(?::(\d\d))?)?)?/.exec(text)
-  return Date.parse(`${day}T${time}${hours}:${minutes}`)
+  const [, day, time = '00:00:00'] = /^(\S+)(?: ([\d:.]+))?/.exec(text)
+  return Date.parse(`${day}T${time}Z`)
 }
 
 // utc returns a time as in 2026-01-02 09:30:00.000.
@@ -63,3 +63,23 @@ export const utc = ms => Number.isFinite(ms) ? new Date(ms).toISOString().replac
 
 // plain drops the zeros at the end of a decimal's fraction.
 export const plain = decimal => decimal.includes('.') ? decimal.replace(/\.?0+$/, '') : decimal
+
+const decimalsOf = decimal => plain(decimal).split('.')[1]?.length ?? 0
+
+// decimalsFor returns the most decimals that one of the numbers needs.
+export const decimalsFor = decimals => decimals.reduce((most, decimal) => Math.max(most, decimalsOf(decimal ?? '')), 0)
+
+const paddedMax = 8
+
+// padded gives a decimal as many decimals as its neighbours have, up to paddedMax, and drops no digit that counts.
+export function padded(decimal, decimals) {
+  const [whole, fraction = ''] = plain(decimal).split('.'), isFinite = /\d/.test(whole)
+  return isFinite && decimals ? `${whole}.${fraction.padEnd(Math.min(decimals, paddedMax), '0')}` : whole
+}
+
+// shownID returns the text of an id or else its number, from an event of the feed.
+export const shownID = (text, number) => text || (number && number !== '0' ? number : '')
+
+export const sideOf = side => ({ SIDE_BUY: 'buy', SIDE_SELL: 'sell' })[side] ?? ''
+
+export const millisOfNanos = nanos => Number(BigInt(nanos) / 1_000_000n)

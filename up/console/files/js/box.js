@@ -1,7 +1,10 @@
 // The SQL box.
-import { absent, statement } from './api.js'
+import { absent, decimalsFor, padded, statement } from './api.js'
 import { $, answer, count, make, set } from './dom.js'
-import { drawable, isNumber, plot } from './plot.js'
+import { begin, editor, keep, replace } from './editor.js'
+import { plot } from './plot.js'
+import { saveCSV } from './save.js'
+import { drawable, isNumber } from './series.js'
 
 const rowsMax = 1000, cellCharactersMax = 2000 // that are shown
 
@@ -13,7 +16,7 @@ const examples = {
   'Your own fields': "select fields->>'tier' as tier, count(*) as trades, sum(quantity) as quantity\nfrom trades group by tier order by trades desc",
 }
 
-const editor = $('#sql textarea'), column = $('#views select')
+const column = $('#views select')
 let running // the AbortController of the statement
 let shown // the result, with the statement that gave it
 let down = [], wantsChart = false
@@ -24,24 +27,20 @@ export function updateBox(overview) {
   set($('#skip span'), `leave out ${down.join(', ')}, which cannot be read now`)
 }
 
-export function insert(text) {
-  editor.setRangeText(text, editor.selectionStart, editor.selectionEnd, 'end')
-  editor.focus()
-}
-
 // attempt runs work until it ends, is cancelled, or gives way to the next one. The server cancels a statement whose caller hangs up.
 async function attempt(work) {
   running?.abort()
   const own = running = new AbortController(), began = performance.now()
   const seconds = () => (performance.now() - began) / 1000
-  const tick = () => answer('#sql', `Running for ${seconds().toFixed(0)} s…`)
+  let progress = ''
+  const tick = () => answer('#sql', `Running for ${seconds().toFixed(0)} s${progress}…`)
   const ticker = setInterval(tick, 1000)
   tick()
   $('#cancel').hidden = false
   $('#failure').hidden = true
   let outcome = '', failure = ''
   try {
-    outcome = await work(own.signal, seconds)
+    outcome = await work(own.signal, seconds, text => { progress = text })
   } catch (e) {
     if (own.signal.aborted) outcome = 'Cancelled.'
     else failure = e.message
@@ -54,8 +53,11 @@ async function attempt(work) {
   answer('#sql', outcome)
 }
 
+const rowsText = n => `${count(n)} ${n === 1 ? 'row' : 'rows'}`
+
 export function run(sql) {
-  editor.value = sql
+  replace(sql)
+  keep()
   const skipClusters = $('#skip input').checked ? down.join() : ''
   shown = undefined
   show()
@@ -66,14 +68,16 @@ export function run(sql) {
     $('#rows').replaceChildren(table(result))
     column.replaceChildren(...drawable(result).map(i => make('option', { value: i }, result.columns[i].name)))
     show()
-    return result.truncated ? `Only the first ${count(n)} rows, ${took}. There are more.` : `${count(n)} ${n === 1 ? 'row' : 'rows'} ${took}`
+    return `${rowsText(n)} ${took}`
   })
 }
 
 function table({ columns, rows }) {
   const kinds = columns.map(c => isNumber(c) ? 'number' : '')
   const brief = text => text.length > cellCharactersMax ? `${text.slice(0, cellCharactersMax)}… (${count(text.length)} characters)` : text
-  const cell = (value, i) => value === null ? make('td', { class: 'null ' + kinds[i] }, 'null') : make('td', { class: kinds[i] }, brief(value))
+  const decimals = columns.map((c, i) => c.type === 'numeric' ? decimalsFor(rows.map(row => row[i])) : null)
+  const textOf = (value, i) => decimals[i] === null ? brief(value) : padded(value, decimals[i])
+  const cell = (value, i) => value === null ? make('td', { class: 'null ' + kinds[i] }, 'null') : make('td', { class: kinds[i] }, textOf(value, i))
   return make('table', {},
     make('thead', {}, make('tr', {}, ...columns.map((c, i) => make('th', { class: kinds[i] }, c.name, ' ', make('small', {}, c.type))))),
     make('tbody', {}, ...rows.map(row => make('tr', {}, ...row.map(cell)))))
@@ -82,6 +86,7 @@ function table({ columns, rows }) {
 function show() {
   const canDraw = Boolean(shown) && column.length > 0, isChart = wantsChart && canDraw
   $('#views').hidden = !shown
+  set($('#cut'), shown?.truncated ? `Only the first ${rowsText(shown.rows.length)} are shown. There are more, which Save CSV gives.` : '')
   $('#rows').hidden = !shown || isChart
   $('#plot').hidden = column.hidden = !isChart
   $('#astable').ariaPressed = !isChart
@@ -91,18 +96,15 @@ function show() {
   if (isChart) plot($('#plot'), shown, Number(column.value))
 }
 
-// save leaves the CSV to the server, which has all rows, and keeps texts from becoming formulas.
 function save() {
   const { sql, skipClusters } = shown
-  attempt(async signal => {
-    const href = URL.createObjectURL(await (await statement(sql, [], { format: 'csv', skipClusters }, signal)).blob())
-    make('a', { href, download: 'result.csv' }).click()
-    setTimeout(() => URL.revokeObjectURL(href), 60_000)
-    return `Saved all rows${skipClusters && `, without ${skipClusters}`}.${shown?.truncated ? ' This page shows only the first ones.' : ''}`
+  attempt(async (signal, _, report) => {
+    const rows = await saveCSV(sql, skipClusters, signal, rows => report(`, ${rowsText(rows)} so far`))
+    return `Saved ${rowsText(rows)}${skipClusters && `, without ${skipClusters}`}.`
   })
 }
 
-editor.value ||= examples['Newest trades']
+begin(examples['Newest trades'])
 editor.addEventListener('keydown', e => {
   if (e.key === 'Enter' && (e.ctrlKey || e.metaKey)) run(editor.value)
 })

@@ -1,63 +1,78 @@
-// Candles of one instrument, from SQL's bars().
-import { absent, millisOf, paced, plain, select, statesOf, utc } from './api.js'
+// Candles of one instrument, through which a person can move.
+import { recall, remember } from './address.js'
+import { absent, decimalsFor, paced, plain, utc } from './api.js'
+import { barsAfter, barsBetween, barsUpTo, extentOf, fittingPeriod, periods } from './bars.js'
 import { $, answer, grouped, make } from './dom.js'
-import { candles } from './draw.js'
+import { candleLayout, candles } from './draw.js'
+import { doubtInstruments, enter, hasRoom, isKnown, keepOnly, keyOf, parseKey, picked, picker, updateInstruments } from './instruments.js'
 
-const spans = { '1s': 1000, '1m': 60_000, '15m': 900_000, '1h': 3_600_000, '1d': 86_400_000 }
-const barsMax = 120, instrumentsMax = 2000
-const labelEvery = 14 // bars
-const listEvery = 60_000 // ms; the newest trades bring most instruments sooner
+const loadedEachWay = 400 // candles before and after the rightmost one; the widest chart shows fewer than half
+const labelEvery = 14 // candles
+const farPast = Date.UTC(1000, 0), farFuture = Date.UTC(9999, 0)
 
-const picker = $('#chart select'), canvas = $('#chart canvas')
-const instruments = new Map() // by the value of their options
-let overview, listed, pointer = null
-let view // the chosen instrument and span, and their bars
+const canvas = $('#chart canvas')
+let overview
+let view // the chosen instrument and period, their bars, and the place in them
 
-const keyOf = ({ cluster, instrument }) => `${cluster}/${instrument}`
+export const chosen = () => view
 
 // offer adds an instrument to the list. The first one is shown.
 export function offer(found) {
-  if (instruments.size < 2 * instrumentsMax) enter(found)
-  if (!view) choose(found)
+  if (hasRoom()) enter(found)
+  if (!view) show(found)
 }
 
-function enter({ cluster, instrument }) {
-  const key = keyOf({ cluster, instrument })
-  if (instruments.has(key)) return
-  instruments.set(key, { cluster, instrument })
-  let group = [...picker.children].find(g => g.label === cluster)
-  if (!group) group = picker.appendChild(make('optgroup', { label: cluster }))
-  group.insertBefore(make('option', { value: key }, instrument), [...group.children].find(o => o.value > key) ?? null)
+// choose shows an instrument that a person has chosen.
+export function choose(instrument, period = view?.chosenPeriod, end = null) {
+  show(instrument, period, end)
+  remember({ instrument: keyOf(instrument), period })
 }
 
-// choose shows an instrument. Without a span, one is picked that suits its trades.
-export function choose({ cluster, instrument }, span = view?.chosenSpan) {
+// show picks a period that fits the trades, unless it is given one. end is the time of the rightmost candle, or null for the newest.
+function show({ cluster, instrument }, period = undefined, end = null) {
   enter({ cluster, instrument })
   picker.value = keyOf({ cluster, instrument })
   view?.leaving.abort()
-  view = { cluster, instrument, chosenSpan: span, span: span ?? '1m', bars: [], wholeDue: 0, leaving: new AbortController(), refresh: paced(load, 10) }
+  view = { cluster, instrument, chosenPeriod: period, period, end, bars: [], marked: null, wholeDue: 0, leaving: new AbortController(), refresh: paced(load, 10) }
   refresh()
+}
+
+function leave() {
+  view?.leaving.abort()
+  view = undefined
+}
+
+// forgetCandles is for a server that may have another store now.
+export function forgetCandles() {
+  leave()
+  keepOnly(() => false)
+  doubtInstruments()
+}
+
+// doubtCandles is for an instrument whose older candles have changed.
+export function doubtCandles(instrument) {
+  if (view && keyOf(view) === keyOf(instrument)) view.isDoubted = true
 }
 
 export function updateCandles(now) {
   overview = now
-  const isGone = cluster => !overview.clusters.some(c => c.name === cluster)
-  for (const group of [...picker.children].filter(g => isGone(g.label))) {
-    for (const option of group.children) instruments.delete(option.value)
-    group.remove()
+  if (!view) followAddress()
+  updateInstruments(overview, () => {
+    if (view && isKnown(view)) picker.value = keyOf(view)
+  })
+  if (view && !isKnown(view)) {
+    leave()
+    remember({ instrument: '' })
+    if (picked()) show(picked())
   }
-  if (view && isGone(view.cluster)) view = undefined
-  const edition = statesOf(overview) + Math.floor(performance.now() / listEvery)
-  if (overview.hasSql && edition !== listed) listInstruments(edition)
   refresh()
 }
 
-const listInstruments = paced(async edition => {
-  const rows = await select(overview, `select cluster, instrument from instruments order by all limit ${instrumentsMax}`).catch(() => null)
-  rows?.forEach(enter) // after a failure it is called again, and the candles say what is wrong
-  if (rows) listed = edition
-  if (view) picker.value = keyOf(view)
-})
+function followAddress() {
+  const instrument = parseKey(recall('instrument')), period = recall('period')
+  const isServed = overview?.clusters.some(c => c.name === instrument?.cluster)
+  if (isServed) show(instrument, Object.hasOwn(periods, period) ? period : undefined)
+}
 
 function obstacle() {
   if (!overview) return 'Loading…'
@@ -73,67 +88,160 @@ function refresh() {
   if (!obstacle()) {
     const hasNews = view.loadedAt !== progress(view.cluster)
     const isWholeDue = performance.now() > view.wholeDue && (view.isPatched || view.loadedAt === '')
-    if (hasNews || isWholeDue) view.refresh(view)
+    if (hasNews || isWholeDue || view.isDoubted) view.refresh(view)
   }
   draw()
 }
 
-// load mostly asks only for the last bars. Now and then it asks for all, because a bust or a late trade changes an older one.
+// load mostly asks only for the last bars. Now and then it asks for all, because a late trade or an import changes an older one.
 async function load(v) {
-  const began = performance.now(), isWhole = began > v.wholeDue || !v.bars.length, at = progress(v.cluster)
+  const began = performance.now(), at = progress(v.cluster)
+  const source = { overview, cluster: v.cluster, instrument: v.instrument, signal: v.leaving.signal }
+  const isWhole = began > v.wholeDue || v.isDoubted || !v.bars.length
+  v.isDoubted = false
   try {
     if (isWhole) {
-      await loadWhole(v)
-      v.wholeDue = performance.now() + Math.max(20_000, 60 * (performance.now() - began))
-    } else {
-      const since = v.bars.at(-1).time
-      v.bars = [...v.bars.filter(b => b.time < since), ...await barsSince(v, since)].slice(-barsMax)
+      await loadWhole(v, source)
+      const took = performance.now() - began, seesNews = at !== ''
+      v.wholeDue = performance.now() + (seesNews ? Math.max(20_000, 60 * took) : Math.max(3000, 20 * took))
+    } else if (!v.hasLater) {
+      await loadNewest(v, source)
     }
     Object.assign(v, { loadedAt: at, isPatched: !isWhole, fault: '' })
   } catch (e) {
-    v.fault = e.message
+    Object.assign(v, { fault: e.message, isDoubted: isWhole })
   }
   draw()
 }
 
-async function loadWhole(v) {
-  const [last] = await select(overview, 'select time from trades where cluster = $1 and instrument = $2 order by time desc limit 1', [v.cluster, v.instrument], v.leaving.signal)
-  const upToLast = () => barsSince(v, (Math.floor(millisOf(last.time) / spans[v.span]) - barsMax + 1) * spans[v.span])
-  if (!last) return
-  let bars = await upToLast()
-  const isYoung = bars.length > 0 && millisOf(last.time) - bars[0].time < 10 * spans['1m']
-  if (!v.chosenSpan && v.loadedAt === undefined && isYoung) {
-    v.span = '1s'
-    bars = await upToLast()
+async function loadWhole(v, source) {
+  const extent = await extentOf(source)
+  if (!extent) {
+    const hasLostAll = v.bars.length > 0
+    if (hasLostAll) doubtInstruments() // an import may have taken the instrument back too
+    return Object.assign(v, { bars: [], hasEarlier: false, hasLater: false })
   }
-  v.bars = bars
+  const end = v.end === null ? null : Math.min(Math.max(v.end, extent.first), extent.last)
+  const hadNone = !v.bars.length
+  if (hadNone && !v.chosenPeriod) v.period = fittingPeriod(extent, layout().room)
+  const earlier = await barsUpTo(source, v.period, extent, end ?? extent.last, loadedEachWay)
+  const later = end === null ? [] : await barsAfter(source, v.period, extent, end, loadedEachWay)
+  Object.assign(v, { bars: [...earlier, ...later], hasEarlier: earlier.length === loadedEachWay, hasLater: later.length === loadedEachWay })
 }
 
-async function barsSince(v, since) {
-  const sql = `from bars('${v.span}') where cluster = $1 and instrument = $2 and time >= $3::timestamptz order by time desc limit ${barsMax}`
-  const rows = await select(overview, sql, [v.cluster, v.instrument, new Date(since).toISOString()], v.leaving.signal)
-  return rows.reverse().map(b => ({ ...b, time: millisOf(b.time), volume: Number(b.quantity ?? b.volume) }))
+async function loadNewest(v, source) {
+  const since = v.bars.at(-1).time, newest = await barsBetween(source, v.period, since, farFuture, 'asc', loadedEachWay)
+  v.bars = [...v.bars.filter(b => b.time < since), ...newest]
+  v.isDoubted ||= newest.length === loadedEachWay || v.bars.length > 3 * loadedEachWay
+}
+
+const decimals = () => decimalsFor((view?.bars ?? []).flatMap(b => [b.high, b.low]))
+const layout = () => candleLayout(canvas, view?.bars ?? [], decimals())
+
+// shownEnd returns how many of the loaded bars lie up to the right edge. The chart stays full at the oldest ones.
+function shownEnd() {
+  const upToEnd = view.end === null ? view.bars.length : view.bars.filter(b => b.time <= view.end).length
+  return Math.max(upToEnd, Math.min(layout().room, view.bars.length))
+}
+
+// pan moves towards the newer candles, or back for a negative count.
+function pan(count) {
+  if (!view?.bars.length) return
+  const { bars, hasEarlier, hasLater } = view, { room } = layout()
+  const end = Math.min(Math.max(shownEnd() + count, room), bars.length)
+  view.end = end === bars.length && !hasLater ? null : bars[end - 1].time
+  const nearsOldest = hasEarlier && end < 2 * room, nearsNewest = hasLater && bars.length - end < room
+  view.isDoubted ||= nearsOldest || nearsNewest
+  refresh()
+}
+
+// mark chooses the candle whose values are shown, and moves the chart to it.
+function mark(index) {
+  const bar = view.bars[Math.min(Math.max(index, 0), view.bars.length - 1)], at = view.bars.indexOf(bar)
+  const end = shownEnd(), start = end - layout().room
+  view.marked = bar.time
+  pan(at < start ? at - start : Math.max(0, at + 1 - end))
+}
+
+// xOf and indexAt convert between a loaded bar and its place on the canvas.
+function xOf(index) {
+  const { edge, wide } = layout()
+  return edge - (shownEnd() - index - 0.5) * wide
+}
+
+function indexAt(x) {
+  const { edge, wide } = layout()
+  return shownEnd() - 1 - Math.floor((edge - x) / wide)
 }
 
 function label(bar) {
   const place = view.bars.length - 1 - view.bars.indexOf(bar), time = utc(bar.time)
-  if (place % labelEvery) return ''
-  return { '1s': time.slice(11, 19), '1m': time.slice(11, 16), '1d': time.slice(0, 10) }[view.span] ?? time.slice(5, 16)
+  if (place % labelEvery !== 2 && view.bars.length > 2) return ''
+  const { digits } = periods[view.period]
+  return time.slice({ '1s': 11, '1m': 11, '15m': 5, '1h': 5 }[view.period] ?? 0, digits)
 }
 
 function draw() {
-  const bars = view?.bars ?? [], fault = obstacle() || view.fault
-  for (const button of $('#spans').children) button.ariaPressed = button.textContent === view?.span
-  const decimals = Math.max(0, ...bars.flatMap(b => [b.high, b.low]).map(price => plain(price).split('.')[1]?.length ?? 0))
-  const bar = candles(canvas, bars, spans[view?.span], decimals, pointer, label) ?? bars.at(-1)
+  const fault = obstacle() || view.fault, all = view?.bars ?? [], bars = view ? all.slice(0, shownEnd()) : []
+  for (const button of $('#periods').children) button.ariaPressed = button.textContent === view?.period
+  $('#newest').hidden = !view || view.end === null
+  const marked = all.findIndex(b => b.time === view.marked)
+  const bar = candles(canvas, bars, periods[view?.period]?.ms, decimals(), marked < 0 ? null : xOf(marked), label, layout()) ?? bars.at(-1)
   if (fault) return answer('#chart', fault, Boolean(view && overview))
-  if (!bar) return answer('#chart', view.loadedAt === undefined ? 'Loading…' : 'It has no trades yet.')
-  const prices = ['open', 'high', 'low', 'close'].map(name => `${name}\u00a0${grouped(plain(bar[name]))}`)
-  answer('#chart', [utc(bar.time).slice(0, { '1s': 19, '1d': 10 }[view.span] ?? 16), ...prices].join(' · '))
+  if (!bar) return answer('#chart', view.loadedAt === undefined ? 'Loading…' : 'It has no trades that stand.')
+  const values = ['open', 'high', 'low', 'close', 'quantity'].filter(name => bar[name]).map(name => `${name}\u00a0${grouped(plain(bar[name]))}`)
+  answer('#chart', [utc(bar.time).slice(0, periods[view.period].digits), ...values].join(' · '))
 }
 
-$('#spans').append(...Object.keys(spans).map(span => make('button', { type: 'button', onclick: () => view && choose(view, span) }, span)))
-picker.addEventListener('change', () => choose(instruments.get(picker.value)))
-canvas.addEventListener('pointermove', e => { pointer = e.offsetX; draw() })
-canvas.addEventListener('pointerleave', () => { pointer = null; draw() })
+function choosePeriod(period) {
+  if (!view) return
+  const endOfCandle = view.end === null ? null : view.end + periods[view.period].ms - 1
+  choose(view, period, endOfCandle)
+}
+
+let draggedFrom = null // the pointer's x when the chart last moved
+
+function point(e) {
+  if (!view?.bars.length) return
+  const { wide } = layout(), moved = draggedFrom === null ? 0 : Math.trunc((e.offsetX - draggedFrom) / wide)
+  if (moved) {
+    draggedFrom += moved * wide
+    pan(-moved)
+  }
+  view.marked = view.bars[indexAt(e.offsetX)]?.time ?? null
+  draw()
+}
+
+function press(e) {
+  if (!view?.bars.length) return
+  const marked = view.bars.findIndex(b => b.time === view.marked), from = marked < 0 ? shownEnd() - 1 : marked
+  const { room } = layout(), step = { ArrowLeft: -1, ArrowRight: 1, PageUp: -room, PageDown: room }[e.key]
+  if (step) mark(from + step)
+  else if (e.key === 'Home') show(view, view.period, farPast)
+  else if (e.key === 'End') show(view, view.period)
+  else return
+  e.preventDefault()
+}
+
+$('#periods').append(...Object.keys(periods).map(period => make('button', { type: 'button', onclick: () => choosePeriod(period) }, period)))
+$('#newest').addEventListener('click', () => show(view, view.period))
+picker.addEventListener('change', () => choose(picked()))
+canvas.addEventListener('pointerdown', e => {
+  draggedFrom = e.offsetX
+  canvas.setPointerCapture(e.pointerId)
+  point(e)
+})
+canvas.addEventListener('pointermove', point)
+canvas.addEventListener('lostpointercapture', () => { draggedFrom = null })
+canvas.addEventListener('pointerleave', e => {
+  if (view && e.pointerType === 'mouse') view.marked = null // a finger leaves its candle marked
+  draw()
+})
+canvas.addEventListener('wheel', e => {
+  if (Math.abs(e.deltaX) <= Math.abs(e.deltaY)) return
+  e.preventDefault()
+  pan(Math.sign(e.deltaX) * Math.ceil(Math.abs(e.deltaX) / layout().wide))
+}, { passive: false })
+canvas.addEventListener('keydown', press)
+addEventListener('hashchange', followAddress)
 new ResizeObserver(draw).observe(canvas)

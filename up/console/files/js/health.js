@@ -2,7 +2,7 @@
 import { $, clock, count, grouped, list, make, set } from './dom.js'
 
 const rateSamples = 4 // a rate is the mean since the oldest of these
-const states = { ended: 'past trades, only in SQL', elsewhere: 'written by another process' }
+const states = { ended: 'past trades', elsewhere: 'written by another process' }
 
 let recent = [], heard
 

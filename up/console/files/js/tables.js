@@ -1,7 +1,8 @@
 // The tables, columns and functions beside the SQL box, from the server's own catalog.
 import { paced, selectAtOnce } from './api.js'
-import { insert, run } from './box.js'
+import { run } from './box.js'
 import { $, make } from './dom.js'
+import { insert } from './editor.js'
 
 const columnsQuery = `select c.relname as table_name, obj_description(c.oid, 'pg_class') as about_table,
     a.attname as name, format_type(a.atttypid, a.atttypmod) as type, col_description(c.oid, a.attnum) as about

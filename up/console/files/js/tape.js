@@ -1,15 +1,15 @@
 // The newest trades. Following the whole feed would make the writer's process encode every trade, so the page reads only
 // the last records of each engine, once a second. SQL adds what lies further back, is trimmed, or was imported.
-import { millisOf, paced, plain, request, select, statesOf, utc } from './api.js'
-import { choose, offer } from './candles.js'
+import { decimalsFor, millisOf, millisOfNanos, paced, padded, request, select, shownID, sideOf, statesOf, utc } from './api.js'
+import { choose, doubtCandles, offer } from './candles.js'
 import { $, answer, grouped, list, make, row, set } from './dom.js'
 
-const shownMax = 12, paddedMax = 8
+const shownMax = 12
 const windowMin = 128, windowMax = 32_768 // records
 const readBytesMax = 256 << 10, readsMax = 8
-const othersEvery = 30_000 // ms
+const othersEvery = 3000 // ms
 
-const tails = new Map() // by cluster: its newest trades, the record up to which it was read, and how many records to read
+let tails = new Map() // by cluster: its newest trades, the record up to which it was read, and how many records to read
 let needsSQL = true, listed = '', hasAny = false, faults = {}
 
 export const hasTrades = () => hasAny
@@ -19,10 +19,11 @@ function tailOf(cluster) {
   return tails.get(cluster)
 }
 
-// forgetTrades is for a server that was away: it may have come back with another store.
+// forgetTrades is for a server that may have another store now. Answers that are under way go to the old map.
 export function forgetTrades() {
-  tails.clear()
+  tails = new Map()
   needsSQL = true
+  show()
 }
 
 export function updateTape(overview) {
@@ -47,9 +48,15 @@ const readFeeds = paced(async overview => {
 
 const readSQL = paced(async overview => {
   needsSQL = false
+  const asked = new Map(overview.clusters.map(c => [c.name, tailOf(c.name)]))
   try {
     const rows = await select(overview, `from trades order by time desc, global_seq desc limit ${shownMax}`)
-    rows.map(fromSQL).forEach(add)
+    const found = Map.groupBy(rows.map(fromSQL), t => t.cluster)
+    for (const { name, status } of overview.clusters) {
+      const trades = found.get(name) ?? []
+      if (status) trades.forEach(t => add(asked.get(name), t))
+      else renew(asked.get(name), trades)
+    }
     faults.sql = ''
   } catch (e) {
     needsSQL = true
@@ -57,6 +64,14 @@ const readSQL = paced(async overview => {
   }
   show()
 })
+
+// renew is for a cluster without a feed, where only SQL shows that an import has taken trades back.
+function renew(tail, trades) {
+  const notIn = others => t => !others.some(other => other.seq === t.seq)
+  const changed = [...tail.trades.filter(notIn(trades)), ...trades.filter(notIn(tail.trades))]
+  changed.forEach(doubtCandles)
+  tail.trades = trades
+}
 
 // catchUp looks for a window of the last records that has enough trades, but not so many that the newest are cut off.
 async function catchUp(cluster, durable) {
@@ -67,8 +82,10 @@ async function catchUp(cluster, durable) {
   for (let reads = 0; reads < readsMax; reads++) {
     const tried = tail.window, after = Math.max(tail.seen, durable - tried)
     const { events, isCut, isTrimmed } = await read(cluster, after).catch(unlessTrimmed)
-    events.slice(-shownMax).forEach(e => add(fromFeed(cluster, e)))
     const hasSkipped = after > tail.seen || isTrimmed
+    if (hasSkipped && tail.seen > 0) tail.trades = [] // an unread bust may have undone them
+    events.slice(-shownMax).forEach(e => add(tail, fromFeed(cluster, e)))
+    events.filter(e => e.undoes).forEach(bust => noteUndone(tail, cluster, bust))
     lacks = isCut ? tried > windowMin : hasSkipped && events.length < shownMax
     if (isCut) tooWide = tried
     else if (lacks) tooNarrow = tried
@@ -103,26 +120,29 @@ async function read(cluster, after) {
   return { events: messages.flatMap(m => m.events ?? []), isCut }
 }
 
-const accountOf = (text, number) => text || (number && number !== '0' ? number : '')
+function noteUndone(tail, cluster, bust) {
+  const undone = tail.trades.find(t => t.seq === Number(bust.undoes))
+  if (undone) undone.isUndone = true
+  doubtCandles({ cluster, instrument: bust.instrument })
+}
 
 function fromFeed(cluster, e) {
   const t = e.trade ?? e.bust
   return {
-    cluster, seq: Number(e.globalSeq), time: Number(BigInt(e.time) / 1_000_000n), instrument: e.instrument, isBust: e.type === 'bust',
+    cluster, seq: Number(e.globalSeq), time: millisOfNanos(e.time), instrument: e.instrument, isBust: e.type === 'bust',
     undoesNothing: e.undoesNothing, hasNoTaker: t.noTaker,
-    side: { SIDE_BUY: 'buy', SIDE_SELL: 'sell' }[t.takerSide] ?? '', price: t.price, quantity: t.quantity || t.volume,
-    taker: accountOf(t.takerAccountText, t.takerAccount), maker: accountOf(t.makerAccountText, t.makerAccount), fields: e.fields ?? {},
+    side: sideOf(t.takerSide), price: t.price, quantity: t.quantity || t.volume,
+    taker: shownID(t.takerAccountText, t.takerAccount), maker: shownID(t.makerAccountText, t.makerAccount), fields: e.fields ?? {},
   }
 }
 
 const fromSQL = t => ({
   cluster: t.cluster, seq: Number(t.global_seq), time: millisOf(t.time), instrument: t.instrument, isBust: false, hasNoTaker: t.taker_side === 'none',
   side: t.taker_side === 'none' ? '' : t.taker_side ?? '', price: t.price, quantity: t.quantity ?? t.volume,
-  taker: accountOf(t.taker_account_text, t.taker_account), maker: accountOf(t.maker_account_text, t.maker_account), fields: JSON.parse(t.fields ?? '{}'),
+  taker: shownID(t.taker_account_text, t.taker_account), maker: shownID(t.maker_account_text, t.maker_account), fields: JSON.parse(t.fields ?? '{}'),
 })
 
-function add(trade) {
-  const tail = tailOf(trade.cluster)
+function add(tail, trade) {
   if (tail.trades.some(t => t.seq === trade.seq)) return
   tail.trades = [...tail.trades, trade].sort((a, b) => b.seq - a.seq).slice(0, shownMax)
 }
@@ -144,12 +164,10 @@ function details(t) {
   return [...remark, ...accounts, ...Object.entries(t.fields).map(([name, value]) => `${name}: ${value}`)].join(' · ')
 }
 
-// aligned gives a trade's price or quantity as many decimals as the others of its instrument have, up to paddedMax.
+// aligned gives a trade's price or quantity as many decimals as the others of its instrument have.
 function aligned(trade, name, trades) {
-  const partsOf = t => plain(t[name] ?? '').split('.')
-  const decimals = Math.max(...trades.filter(t => t.instrument === trade.instrument).map(t => partsOf(t)[1]?.length ?? 0))
-  const [whole, fraction = ''] = partsOf(trade)
-  return grouped(whole && decimals ? `${whole}.${fraction.padEnd(Math.min(decimals, paddedMax), '0')}` : whole)
+  const decimals = decimalsFor(trades.filter(t => t.instrument === trade.instrument).map(t => t[name]))
+  return grouped(padded(trade[name] ?? '', decimals))
 }
 
 function show() {
@@ -163,8 +181,9 @@ function show() {
     set(instrument.firstChild, t.instrument)
     instrument.firstChild.title = `Candles of ${t.instrument}, of ${t.cluster}`
     instrument.firstChild.onclick = () => choose(t)
-    set(side, t.isBust ? 'bust' : t.side)
-    side.className = t.isBust ? 'bust' : t.side
+    set(side, t.isBust ? 'bust' : t.isUndone ? 'busted' : t.side)
+    side.className = t.isBust || t.isUndone ? 'bust' : t.side
+    tr.classList.toggle('undone', Boolean(t.isUndone))
     set(price, aligned(t, 'price', trades))
     set(quantity, aligned(t, 'quantity', trades))
     set(more, details(t))
