@@ -123,13 +123,9 @@ func textEncoder(t *query.Type) encoder {
 			return append(b, u.String()...)
 		}
 	case bindings.TypeDate:
-		return func(b []byte, v *query.Vector, row int) []byte {
-			return time.Unix(int64(query.At[int32](v, row))*secondsPerDay, 0).UTC().AppendFormat(b, time.DateOnly)
-		}
+		return func(b []byte, v *query.Vector, row int) []byte { return appendDate(b, query.At[int32](v, row)) }
 	case bindings.TypeTime:
-		return func(b []byte, v *query.Vector, row int) []byte {
-			return time.UnixMicro(query.At[int64](v, row)).UTC().AppendFormat(b, "15:04:05.999999")
-		}
+		return func(b []byte, v *query.Vector, row int) []byte { return appendClock(b, query.At[int64](v, row)) }
 	case bindings.TypeList:
 		if _, simple := pgTypes[t.Children[0].ID]; simple {
 			return arrayText(textEncoder(t.Children[0]))
@@ -139,6 +135,23 @@ func textEncoder(t *query.Type) encoder {
 }
 
 const secondsPerDay = 24 * 60 * 60
+
+func appendDate(b []byte, days int32) []byte {
+	switch days {
+	case math.MaxInt32:
+		return append(b, "infinity"...)
+	case -math.MaxInt32:
+		return append(b, "-infinity"...)
+	}
+	return time.Unix(int64(days)*secondsPerDay, 0).UTC().AppendFormat(b, time.DateOnly)
+}
+
+func appendClock(b []byte, micros int64) []byte {
+	if micros == secondsPerDay*1e6 {
+		return append(b, "24:00:00"...)
+	}
+	return time.UnixMicro(micros).UTC().AppendFormat(b, "15:04:05.999999")
+}
 
 func appendTime(b []byte, micros int64, t *query.Type) []byte {
 	switch micros {
@@ -330,7 +343,15 @@ func binaryEncoder(t *query.Type) encoder {
 		}
 	case bindings.TypeDate:
 		return func(b []byte, v *query.Vector, row int) []byte {
-			return binary.BigEndian.AppendUint32(b, uint32(query.At[int32](v, row)-epochDays))
+			days := query.At[int32](v, row)
+			switch days {
+			case math.MaxInt32:
+			case -math.MaxInt32:
+				days = math.MinInt32
+			default:
+				days -= epochDays
+			}
+			return binary.BigEndian.AppendUint32(b, uint32(days))
 		}
 	case bindings.TypeTime:
 		return func(b []byte, v *query.Vector, row int) []byte {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/query"
@@ -44,6 +45,7 @@ func testMeanings(t *testing.T, e *query.Engine) {
 		t.Errorf("a pattern in a parameter: %v, %v", got, err)
 	}
 	testNow(t, conn)
+	testDeclaredTypes(t, conn)
 	const both = `SELECT concat_ws(' ', 7 / 2, sum(x) / 2, 'ab' SIMILAR TO 'a%', array_agg(x ORDER BY x DESC)[1] IS NULL) FROM (VALUES (7::bigint), (NULL)) v(x)`
 	chosen, err := pgx.Connect(t.Context(), url(address)+"&options=-c%20dialect%3Dpostgresql")
 	if err != nil {
@@ -69,6 +71,35 @@ func testMeanings(t *testing.T, e *query.Engine) {
 	}
 	if s, err := conn.Prepare(t.Context(), "", "select version()"); err != nil || s.Fields[0].Name != "version" {
 		t.Errorf("the column of version: %+v, %v", s, err)
+	}
+}
+
+func testDeclaredTypes(t *testing.T, conn *pgx.Conn) {
+	for _, k := range []struct {
+		text        string
+		oid         uint32
+		value, want string
+	}{
+		{"0.1 < $1 AND 0.1 NOT BETWEEN $1 AND 1", pgtype.Float4OID, "0.1", "t"},
+		{"$1 * 3", pgtype.Float4OID, "0.1", "0.30000000447034836"},
+		{"$1::float8", pgtype.Float4OID, "0.1", "0.10000000149011612"},
+		{"0.1 IN ($1)", pgtype.Float4OID, "0.1", "Write float8"},
+		{"0.1 = ANY($1)", pgtype.Float4ArrayOID, "{0.1}", "Write float8"},
+		{"extract(year FROM $1)", pgtype.TimestampOID, "infinity", "isfinite"},
+		{"ARRAY[$1]", pgtype.Int4ArrayOID, "{1}", "one dimension"},
+		{"($1)[1]", pgtype.Int4ArrayOID, "{{1,2}}", "one dimension"},
+		{"($1)[1]", pgtype.Int4ArrayOID, "[0:1]={1,2}", "begins at 1"},
+	} {
+		result := conn.PgConn().ExecParams(t.Context(), "SELECT "+k.text, [][]byte{[]byte(k.value)}, []uint32{k.oid}, nil, nil).Read()
+		if result.Err != nil && strings.Contains(fmt.Sprintf("%#v", result.Err), k.want) && len(k.want) > 1 {
+			continue
+		}
+		if got := fmt.Sprintf("%s", result.Rows); got != "[["+k.want+"]]" {
+			t.Errorf("%s with %s: %s, %v; want %s", k.text, k.value, got, result.Err, k.want)
+		}
+	}
+	if got, err := one(t, conn, "SELECT date '-infinity'"); got != pgtype.NegativeInfinity {
+		t.Errorf("an infinite date in binary: %v, %v", got, err)
 	}
 }
 

@@ -195,11 +195,10 @@ func listText(types *pgtype.Map, oid uint32, format int16, b []byte) (*string, e
 // elementTexts returns the elements of an array as parameterText does.
 func elementTexts(types *pgtype.Map, oid uint32, format int16, b []byte) (texts []*string, err error) {
 	if format == pgtype.TextFormatCode {
-		err = types.Scan(oid, format, b, &texts)
-		return texts, err
+		return scanArray[*string](types, oid, format, b)
 	}
-	var elements [][]byte // in binary, all arrays have the same frame
-	if err := types.Scan(pgtype.ByteaArrayOID, format, b, &elements); err != nil {
+	elements, err := scanArray[[]byte](types, pgtype.ByteaArrayOID, format, b) // in binary, all arrays have the same frame
+	if err != nil {
 		return nil, err
 	}
 	array, _ := types.TypeForOID(oid)
@@ -210,6 +209,18 @@ func elementTexts(types *pgtype.Map, oid uint32, format int16, b []byte) (texts 
 		}
 	}
 	return texts, nil
+}
+
+func scanArray[T any](types *pgtype.Map, oid uint32, format int16, b []byte) ([]T, error) {
+	var array pgtype.Array[T]
+	if err := types.Scan(oid, format, b, &array); err != nil {
+		return nil, err
+	}
+	isShifted := format == pgtype.TextFormatCode && len(array.Elements) > 0 && array.Dims[0].LowerBound != 1 // in binary, some drivers say 0 for every array
+	if len(array.Dims) > 1 || isShifted {
+		return nil, errors.New("an array has one dimension, which begins at 1: send each row of it as a parameter of its own")
+	}
+	return array.Elements, nil
 }
 
 // appendRows appends rows of a result as DataRow messages. There is one encoder for each

@@ -10,11 +10,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
 
 	"github.com/countinghouse/countinghouse/lake/internal/dialect"
+	"github.com/countinghouse/countinghouse/lake/query/internal/clock"
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 )
 
@@ -60,12 +62,19 @@ func asRefusal(err error) error {
 
 func isTime(sqlType string) bool { return sqlType == "DATE" || strings.HasPrefix(sqlType, "TIMESTAMP") }
 
-// convertTimes applies dialect.TimeText to the texts of which only DuckDB knows that they stand for times.
+// hasMicros reports whether a type counts microseconds.
+func hasMicros(sqlType string) bool {
+	return slices.Contains([]string{"TIMESTAMP", "TIMESTAMP WITH TIME ZONE", "TIME", "INTERVAL"}, sqlType)
+}
+
+// convertTimes applies dialect.TimeText and dialect.Rounded to the texts of which only DuckDB knows that they stand for times.
 func (c *Conn) convertTimes(ctx context.Context, tokens []sqltext.Token, types []string) error {
 	var asked []int
+	isOfEvents := dialect.EventTimes(tokens)
 	for at, t := range tokens {
 		text, _ := dialect.PlainText(t)
-		if converted, err := dialect.TimeText(text); err != nil || converted != text {
+		mayBeRounded := dialect.Rounded(text) != text && !isOfEvents(at)
+		if converted, err := dialect.TimeText(text); err != nil || converted != text || mayBeRounded {
 			asked = append(asked, at)
 		}
 	}
@@ -80,17 +89,25 @@ func (c *Conn) convertTimes(ctx context.Context, tokens []sqltext.Token, types [
 	untyped := slices.DeleteFunc(slices.Clone(asked), func(at int) bool { return found[at] != "" })
 	(&inference{Conn: d, tokens: tokens, types: types}).typesAt(ctx, untyped, found)
 	for _, at := range asked {
-		if !isTime(found[at]) {
-			continue
-		}
 		text, _ := dialect.PlainText(tokens[at])
-		converted, err := dialect.TimeText(text)
+		converted, err := asTime(text, found[at], func() bool { return isOfEvents(at) })
 		if err != nil {
 			return err
 		}
 		tokens[at].Text = quote(converted)
 	}
 	return nil
+}
+
+// asTime returns the text that DuckDB casts to a type as PostgreSQL casts the given one.
+func asTime(text, sqlType string, isOfEvents func() bool) (string, error) {
+	if rounded := dialect.Rounded(text); rounded != text && hasMicros(sqlType) && !isOfEvents() {
+		text = rounded
+	}
+	if !isTime(sqlType) {
+		return text, nil
+	}
+	return dialect.TimeText(text)
 }
 
 // typesAsArguments returns the types of the tokens at some places that are arguments of views.
@@ -107,20 +124,33 @@ func typesAsArguments(tokens []sqltext.Token, parameters int, places []int) map[
 	return found
 }
 
-// withTimes returns the arguments of a statement, with dialect.TimeText applied to those that are times.
+// withTimes returns the arguments of a statement, with asTime applied.
 func (s *Statement) withTimes(args []*string) ([]*string, error) {
 	args = slices.Clone(args)
+	ofEvents := sync.OnceValue(s.parametersOfEvents)
 	for i, value := range args {
-		if value == nil || !isTime(s.types[i]) {
+		if value == nil {
 			continue
 		}
-		converted, err := dialect.TimeText(*value)
+		converted, err := asTime(*value, s.types[i], func() bool { return ofEvents()[i] })
 		if err != nil {
 			return nil, asRefusal(err)
 		}
 		args[i] = &converted
 	}
 	return args, nil
+}
+
+// parametersOfEvents says of each parameter whether it is compared with the times of events.
+func (s *Statement) parametersOfEvents() []bool {
+	tokens, each := sqltext.Tokens(s.uncast), make([]bool, len(s.types))
+	isOfEvents := dialect.EventTimes(tokens)
+	for at, t := range tokens {
+		if i := parameterIndex(t, len(each)); i >= 0 && isOfEvents(at) {
+			each[i] = true
+		}
+	}
+	return each
 }
 
 // At returns the statement for a transaction that has begun at some time, which is what now() means there.
@@ -146,7 +176,12 @@ func dialectFunctions() []scalar {
 	for _, json := range []*Type{textType, {ID: bindings.TypeBlob}} {
 		arguments := []*Type{json, textType, textType}
 		all = append(all, scalar{"internal_json_member_text", arguments, textType, eachMember(json, dialect.JSONText)},
-			scalar{"internal_json_member", arguments, textType, eachMember(json, func(member jsontext.Value) ([]byte, error) { return member, nil })})
+			scalar{"internal_json_member", arguments, textType, eachMember(json, func(member jsontext.Value) []byte { return member })})
+	}
+	for _, id := range []bindings.Type{
+		bindings.TypeDate, bindings.TypeTimestamp, bindings.TypeTimestampTZ, bindings.TypeTimestampNS, bindings.TypeTime, bindings.TypeTimeTZ, bindings.TypeInterval,
+	} {
+		all = append(all, scalar{dialect.FiniteFunction, []*Type{{ID: id}}, &Type{ID: id}, finiteTimes})
 	}
 	for name, convert := range dialect.Converters {
 		all = append(all, scalar{name, []*Type{textType}, textType, eachText(convert)})
@@ -212,7 +247,7 @@ func eachRegexp(of func(r *dialect.Regexp, text, replacement string) (string, er
 }
 
 // eachMember returns the SQL function of JSON, a key, and the key's type. Bytes that are no JSON have no members.
-func eachMember(json *Type, show func(jsontext.Value) ([]byte, error)) func([]Vector, int, bindings.Vector) error {
+func eachMember(json *Type, show func(jsontext.Value) []byte) func([]Vector, int, bindings.Vector) error {
 	return func(arguments []Vector, rows int, out bindings.Vector) error {
 		results, keyAt := writable(out), parsedPair(&arguments[1], &arguments[2], dialect.ParseJSONKey)
 		return eachRow(arguments, rows, results, func(row int) error {
@@ -225,7 +260,7 @@ func eachMember(json *Type, show func(jsontext.Value) ([]byte, error)) func([]Ve
 				err = nil
 			}
 			if member != nil {
-				member, err = show(member)
+				member = show(member)
 			}
 			if member == nil {
 				results.setNull(row)
@@ -247,6 +282,29 @@ func finite(arguments []Vector, rows int, out bindings.Vector) error {
 		Slice[float64](results, rows)[row] = x
 		return nil
 	})
+}
+
+// finiteTimes returns its argument, unless that is infinite.
+func finiteTimes(arguments []Vector, rows int, out bindings.Vector) error {
+	times := &arguments[0]
+	for row := range rows {
+		if !times.Null(row) && times.isInfinite(row) {
+			return errors.New("a part of infinity is asked for\nWrite CASE WHEN isfinite(x) THEN extract(year FROM x) END")
+		}
+	}
+	bindings.VectorReferenceVector(out, times.native)
+	return nil
+}
+
+func (v *Vector) isInfinite(row int) bool {
+	switch v.Type.ID {
+	case bindings.TypeDate:
+		days := At[int32](v, row)
+		return days == math.MaxInt32 || days == -math.MaxInt32
+	case bindings.TypeTimestamp, bindings.TypeTimestampTZ, bindings.TypeTimestampNS:
+		return !clock.IsFinite(At[int64](v, row))
+	}
+	return false
 }
 
 func formats(arguments []Vector, rows int, out bindings.Vector) error {

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
 )
@@ -61,12 +62,26 @@ func TestEveryInterfaceHasPostgreSQLsMeanings(t *testing.T) {
 		{"select substr('abc', $1)", "-1", "right(x, 2)"},
 		{"select format($1, 1, 2)", "%s of %s", "1 of 2"},
 		{"select date_part($1, time '10:30:05.25')::text", "second", "5.25"},
+		{"select extract(year from $1::date)::text", "infinity", "isfinite"},
+		{"select $1::timestamptz::text", "2026-12-14T10:30:59.9999996Z", "2026-12-14 10:31:00+00"},
+		{"select $1::timestamp_ns::text", "2026-12-14 10:30:05.123456789", "2026-12-14 10:30:05.123456789"},
 		{"select (((1, null) = ($1, 2)) is null)::text", "1", "true"},
 		{"select count(*)::text from trades where instrument = 'copy trade' or instrument = $1 -- query(", "A", "0"},
 	} {
 		_, got, err := firstCell(t, c, k.text, &k.argument)
 		if got != k.want && (len(k.want) < 5 || !strings.Contains(fmt.Sprint(err), k.want)) {
 			t.Errorf("%s with %s: %q, %v; want %s", k.text, k.argument, got, err, k.want)
+		}
+	}
+	for _, condition := range []string{
+		"time = $1", "$1::timestamptz = t.time", "time between $1 and $1", "time in ($1)", "time = 'SENT'", "t.time = timestamptz 'SENT'",
+		"time = cast('SENT' as timestamp with time zone)", "time = (instrument[:0] || $1)::timestamptz",
+	} {
+		_, first, _ := firstCell(t, c, "select min(time)::timestamp::text from trades")
+		sent := must(time.Parse(time.DateTime, first)).Add(999).Format(time.RFC3339Nano)
+		text := "select (count(*) > 0)::text from trades t where $1 is not null and " + strings.ReplaceAll(condition, "SENT", sent)
+		if _, got, err := firstCell(t, c, text, &sent); got != "true" {
+			t.Errorf("an event is not found by its nanoseconds with %s: %v", condition, err)
 		}
 	}
 	for text, want := range map[string]string{

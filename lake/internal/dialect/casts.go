@@ -19,6 +19,7 @@ func (s *statement) cast(i int) {
 	}
 	typeEnd := s.typeEnd(i + 1)
 	if s.is(typeEnd+1, "[") {
+		s.castToList(i)
 		return
 	}
 	value := func() span {
@@ -42,7 +43,10 @@ func (s *statement) cast(i int) {
 		}
 	case "bpchar":
 		s.refuse(errPadded)
+	case "interval":
+		s.timeOfText(value())
 	case "time":
+		s.timeOfText(value())
 		if v := value(); !s.isConstant(v) && !s.is(i+2, "with") {
 			s.wrap(v, "wall_clock")
 		}
@@ -107,28 +111,6 @@ func (s *statement) floatType(i int) {
 	isType := isInCast || s.is(i-1, "::")
 	if isType && s.is(i, "float") && !s.is(i+1, "(") {
 		s.texts[i] = "float8"
-	}
-}
-
-// real rewrites a cast to that type. PostgreSQL widens it if it meets another kind of number, and DuckDB narrows the other.
-func (s *statement) real(cast span) {
-	outer := cast
-	if s.is(outer.first-1, "-") && !s.endsValue(outer.first-2) {
-		outer.first--
-	}
-	for s.is(outer.first-1, "(") && s.is(outer.last+1, ")") && !s.endsValue(outer.first-2) {
-		outer = span{outer.first - 1, outer.last + 1}
-	}
-	meets := func(words ...string) bool { return s.is(outer.first-1, words...) || s.is(outer.last+1, words...) }
-	isComputed, isCastAgain := meets("+", "-", "*", "/", "^"), s.is(outer.last+1, "::")
-	isCompared := meets("=", "<>", "!=", "<", ">", "<=", ">=")
-	isRounded := s.is(outer.first-2, "round") && s.is(outer.last+1, ")")
-	isShown := s.parents[outer.first] < 0 && s.isIn(outer.first, "select") && !meets("in", "between", "and", "then", "else", "when")
-	switch {
-	case isCastAgain, isComputed && s.reals > 1, !isComputed && !isCompared && !isRounded && !isShown:
-		s.refuse(RefusalError("a real would be computed with other digits than in PostgreSQL\nWrite float8, or numeric."))
-	case isComputed, isCompared:
-		s.wrap(cast, "double")
 	}
 }
 

@@ -29,10 +29,14 @@ const (
 var Converters = map[string]func(string) (string, error){
 	wrapperPrefix + "moment": TimeText, wrapperPrefix + "zone": zoneText, wrapperPrefix + "unit": unitText, wrapperPrefix + "similar": similarPattern,
 	wrapperPrefix + "regexp": regexpText, wrapperPrefix + "type_name": typeName, wrapperPrefix + "capitals": capitals, standInPrefix + "reverse": reversed,
+	wrapperPrefix + "values": objectValues, wrapperPrefix + "rounded_moment": roundedTimeText,
 }
 
 // StartFunction is the wrapper of integers that refuses a negative one as the start of a substring.
 const StartFunction = wrapperPrefix + "start"
+
+// FiniteFunction is the wrapper of dates, times and intervals that refuses infinity.
+const FiniteFunction = wrapperPrefix + "finite"
 
 // RefusalError is about a form that is not answered. Its second line says what to write.
 type RefusalError string
@@ -59,8 +63,11 @@ func (s *statement) rewriteAt(i int) {
 		s.unicodeEscapes(i)
 		s.hexBytes(i)
 		s.timeLiteral(i, TimeText)
+		s.roundLiteral(i)
 	case t.Kind == sqltext.Number:
 		s.exponent(i)
+	case t.Kind == sqltext.Parameter:
+		s.realParameter(i)
 	case t.Kind == sqltext.Symbol:
 		s.rewriteSymbol(i)
 	case s.at(i - 1).Is("."):
@@ -139,10 +146,18 @@ func (s *statement) rewriteCall(i int) {
 	case "string_agg", "array_agg":
 		s.separator(i)
 		s.sortDistinct(i)
+		if s.is(i, "array_agg") {
+			s.flat(span{i, s.aggregateEnd(i)})
+		}
+	case "array":
+		s.flat(span{i, s.ends[i+1]})
 	case "split_part":
 		s.splitPart(i)
-	case "array_length", "string_to_array", "to_hex", "regexp_replace", "regexp_split_to_array", "regexp_split_to_table",
-		"array_to_string", "sha256", "upper", "reverse", "pg_typeof":
+	case "regexp_replace":
+		s.regexpReplace(i)
+	case "regexp_split_to_array", "regexp_split_to_table":
+		s.regexpSplit(i)
+	case "array_length", "string_to_array", "to_hex", "array_to_string", "sha256", "upper", "reverse", "pg_typeof":
 		s.texts[i] = standInPrefix + s.at(i).Name()
 	case "substring", "substr":
 		s.substring(i)

@@ -12,10 +12,9 @@ import (
 type facts struct {
 	types []string // of the parameters
 
-	hasLists     bool
+	lists        int // how many tokens may make one
 	hasBytes     bool
 	hasOuterJoin bool
-	hasInfinity  bool
 	reals        int             // how many casts and parameters have that type
 	addsRows     bool            // that are no table's, and so may have a null in any column
 	passesFloats bool            // a subquery may have a column that is a float in PostgreSQL
@@ -28,12 +27,14 @@ func (s *statement) findFacts(types []string) facts {
 	for i, t := range s.tokens {
 		name := strings.ToLower(t.Name())
 		isListFunction := s.isCall(i) && (strings.Contains(name, "array") || strings.Contains(name, "list"))
-		f.hasLists = f.hasLists || isListFunction || t.Is("[") || strings.HasSuffix(f.typeOf(t), "[]")
+		if isListFunction || t.Is("[") || strings.HasSuffix(f.typeOf(t), "[]") {
+			f.lists++
+		}
 		f.hasBytes = f.hasBytes || slices.Contains([]string{"data", "bytea", "blob", "convert_to", "sha256"}, name) || f.typeOf(t) == "BLOB"
 		f.hasOuterJoin = f.hasOuterJoin || t.Is("join") && s.is(i-1, "left", "right", "full", "outer", "positional")
 		f.addsRows = f.addsRows || s.is(i, "rollup", "cube", "sets", "union", "values", "unnest", "pivot", "unpivot", "read_parquet")
-		f.hasInfinity = f.hasInfinity || t.Kind == sqltext.String && strings.HasSuffix(strings.ToLower(t.Text), "infinity'")
-		if s.is(i, "real", "float4") || f.typeOf(t) == "FLOAT" {
+		isCast := s.is(i+1, "::", "as")
+		if s.is(i, "real", "float4") || f.typeOf(t) == "FLOAT" && !isCast {
 			f.reals++
 		}
 		if f.makesFloat(t) && s.isPassedOn(i) {

@@ -7,6 +7,7 @@ import (
 	"encoding/json/jsontext"
 	"errors"
 	"fmt"
+	"iter"
 	"regexp"
 	"strconv"
 	"strings"
@@ -63,14 +64,11 @@ func (s *statement) jsonObject(call int) {
 // duckPath matches the keys that are paths in DuckDB.
 var duckPath = regexp.MustCompile(`^(/|\$($|[.[]))`)
 
-// JSONKey is the right side of -> or ->>. Only one goroutine may use it.
+// JSONKey is the right side of -> or ->>.
 type JSONKey struct {
 	name    string
 	place   int
 	isPlace bool
-
-	input   bytes.Buffer
-	decoder jsontext.Decoder
 }
 
 // ParseJSONKey takes a key's text and its SQL type.
@@ -93,28 +91,20 @@ var ErrNoJSON = errors.New("a text is no strict JSON")
 var lenient = jsontext.AllowDuplicateNames(true)
 
 // Member returns the member of an object or a list as it is written, or nil. Of equal keys, the last one counts.
-func (k *JSONKey) Member(json []byte) (member jsontext.Value, err error) {
-	d := &k.decoder
-	k.input = *bytes.NewBuffer(json)
-	d.Reset(&k.input, lenient)
-	switch kind := d.PeekKind(); {
-	case kind == '{' && !k.isPlace:
-		member, err = k.ofObject(json)
-	case kind == '[' && k.isPlace:
-		member, err = k.ofList(json)
+func (k *JSONKey) Member(json jsontext.Value) (jsontext.Value, error) {
+	kind := json.Kind()
+	isOfObject, isOfList := kind == '{' && !k.isPlace, kind == '[' && k.isPlace
+	switch {
 	case kind == '[' && isInteger(k.name):
 		return nil, errQuotedPlace
-	default:
+	case !isOfObject && !isOfList:
 		return nil, nil
-	}
-	if err != nil {
+	case !json.IsValid(lenient):
 		return nil, ErrNoJSON
+	case isOfList:
+		return k.ofList(json), nil
 	}
-	_, _ = d.ReadToken() // the closing bracket, which was peeked at
-	if rest := bytes.TrimLeft(json[d.InputOffset():], " \t\r\n"); len(rest) > 0 {
-		return nil, ErrNoJSON
-	}
-	return member, nil
+	return k.ofObject(json), nil
 }
 
 func isInteger(text string) bool {
@@ -122,61 +112,104 @@ func isInteger(text string) bool {
 	return err == nil
 }
 
-// next returns the next value as a part of the input, because the decoder only lends its own.
-func (k *JSONKey) next(json []byte) (jsontext.Value, error) {
-	value, err := k.decoder.ReadValue()
-	end := int(k.decoder.InputOffset())
-	return json[end-len(value) : end], err
-}
-
-func (k *JSONKey) ofObject(json []byte) (member jsontext.Value, err error) {
-	_, err = k.decoder.ReadToken()
-	for err == nil && k.decoder.PeekKind() != '}' {
-		name, err := k.decoder.ReadToken()
-		if err != nil {
-			return nil, err
-		}
-		isWanted := name.String() == k.name
-		value, err := k.next(json)
-		if err != nil {
-			return nil, err
-		}
-		if isWanted {
+func (k *JSONKey) ofObject(json jsontext.Value) (member jsontext.Value) {
+	for name, value := range membersOf(json) {
+		if string(JSONText(name)) == k.name {
 			member = value
 		}
 	}
-	return member, err
+	return member
 }
 
-func (k *JSONKey) ofList(json []byte) (jsontext.Value, error) {
-	if _, err := k.decoder.ReadToken(); err != nil {
-		return nil, err
-	}
-	var members []jsontext.Value
-	for k.decoder.PeekKind() != ']' {
-		value, err := k.next(json)
-		if err != nil {
-			return nil, err
-		}
-		members = append(members, value)
-	}
-	place := k.place
+func (k *JSONKey) ofList(json jsontext.Value) jsontext.Value {
+	values, place := valuesOf(json), k.place
 	if place < 0 {
-		place += len(members)
+		place += len(values)
 	}
-	if place < 0 || place >= len(members) {
-		return nil, nil
+	if place < 0 || place >= len(values) {
+		return nil
 	}
-	return members[place], nil
+	return values[place]
+}
+
+// objectValues returns the values of an object as they are written, with a zero byte between them.
+func objectValues(text string) (string, error) {
+	json := jsontext.Value(text)
+	if json.Kind() != '{' {
+		return "", RefusalError("json_each takes an object\nWrite json_each(x, '$') for a list.")
+	}
+	if !json.IsValid(lenient) {
+		return "", ErrNoJSON
+	}
+	return string(bytes.Join(valuesOf(json), []byte{0})), nil
+}
+
+func valuesOf(json jsontext.Value) (values [][]byte) {
+	for _, value := range membersOf(json) {
+		values = append(values, value)
+	}
+	return values
+}
+
+// membersOf yields the names and values of a valid object or list. A decoder takes twice as long.
+func membersOf(json jsontext.Value) iter.Seq2[jsontext.Value, jsontext.Value] {
+	return func(yield func(name, value jsontext.Value) bool) {
+		var name jsontext.Value
+		begin, depth := 0, 0
+		for i := 0; i < len(json); i++ {
+			c := json[i]
+			switch c {
+			case '"':
+				i = closingQuote(json, i)
+				continue
+			case '{', '[':
+				depth++
+				if depth == 1 {
+					begin = i + 1
+				}
+				continue
+			case '}', ']', ',', ':':
+			default:
+				continue
+			}
+			isOwn := depth == 1
+			if c == '}' || c == ']' {
+				depth--
+			}
+			if !isOwn {
+				continue
+			}
+			part := bytes.TrimSpace(json[begin:i])
+			begin = i + 1
+			if c == ':' {
+				name = part
+			} else if len(part) > 0 && !yield(name, part) {
+				return
+			}
+		}
+	}
+}
+
+func closingQuote(json []byte, opening int) int {
+	i := opening + 1
+	for ; json[i] != '"'; i++ {
+		if json[i] == '\\' {
+			i++
+		}
+	}
+	return i
 }
 
 // JSONText returns what ->> makes of a member, and nil for null.
-func JSONText(member jsontext.Value) ([]byte, error) {
-	switch member.Kind() {
-	case 'n':
-		return nil, nil
-	case '"':
-		return jsontext.AppendUnquote([]byte{}, member)
+func JSONText(member jsontext.Value) []byte {
+	switch {
+	case member[0] == 'n':
+		return nil
+	case member[0] != '"':
+		return member
+	case bytes.IndexByte(member, '\\') < 0:
+		return member[1 : len(member)-1]
 	}
-	return member, nil
+	text, _ := jsontext.AppendUnquote(nil, member) // a member is valid
+	return text
 }

@@ -1,6 +1,7 @@
 package dialect
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -26,7 +27,7 @@ func (s *statement) subscript(open int) {
 // joinedLists rewrites the values that are joined by ||, of which the first is at i. PostgreSQL skips a list that is
 // null, and DuckDB returns null.
 func (s *statement) joinedLists(i int) {
-	if !s.hasLists {
+	if s.lists == 0 {
 		return
 	}
 	values := s.chainAt(i)
@@ -58,13 +59,41 @@ func (s *statement) chainAt(i int) []span {
 	return append([]span{first}, s.joinedValues(i+1)...)
 }
 
+const errDimensions = RefusalError("an array has one dimension, which begins at 1\nWrite [[1, 2], [3, 4]] or list([a, b]) for a list of lists, and to_json(x) to make a text of it.")
+
 // dimensions refuses PostgreSQL's ways to write an array of two dimensions. Its elements would be lists in DuckDB.
 func (s *statement) dimensions(open int) {
-	isInArray := s.is(open-1, "[") && s.is(open-2, "array") || s.is(open-1, "array") && s.is(open-2, "[") && s.is(open-3, "array")
-	isCollected := s.is(open-1, "array") && s.is(open-2, "(") && s.is(open-3, "array_agg") && s.is(s.ends[open]+1, ")", "order")
+	isInArray := s.is(open-1, "[") && s.is(open-2, "array")
 	isType := s.is(open+1, "]") && s.is(open+2, "[") && s.is(open+3, "]")
-	if isInArray || isCollected || isType {
-		s.refuse(RefusalError("an array has one dimension\nWrite [[1, 2], [3, 4]] or list([a, b]) for a list of lists, and to_json(x) to make a text of it."))
+	if isInArray || isType {
+		s.refuse(errDimensions)
+	}
+	if !s.is(open-1, "array") || s.ends[open] == 0 {
+		return
+	}
+	isCompound := func(element span) bool { return element.len() > 0 && !s.isConstant(element) }
+	if slices.ContainsFunc(s.split(s.inside(open), ","), isCompound) || s.hasParameter(s.inside(open)) {
+		s.flat(span{open - 1, s.ends[open]})
+	}
+}
+
+// shapedArray matches the text of an array that has several dimensions, or names its bounds.
+var shapedArray = regexp.MustCompile(`^\s*(\{\s*\{|(\[[-\d:]+\])+=)`)
+
+// castToList checks a cast whose :: or AS is at i.
+func (s *statement) castToList(i int) {
+	if s.is(i+1, "real", "float4") {
+		s.refuse(errReal)
+	}
+	if text, _ := PlainText(s.at(i - 1)); shapedArray.MatchString(text) {
+		s.refuse(errDimensions)
+	}
+}
+
+// flat refuses an array whose elements turn out to be lists.
+func (s *statement) flat(array span) {
+	if s.lists > 1 {
+		s.wrap(array, "flat")
 	}
 }
 

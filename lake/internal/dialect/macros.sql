@@ -4,11 +4,11 @@ CREATE OR REPLACE TEMP MACRO internal_as_wall_clock(x) AS replace_type(x, NULL::
 CREATE OR REPLACE TEMP MACRO internal_as_zoned(x) AS replace_type(x, NULL::DATE, NULL::TIMESTAMPTZ);
 CREATE OR REPLACE TEMP MACRO internal_as_bound(x, other) AS replace_type(x, NULL::DATE, internal_as_zoned(other));
 CREATE OR REPLACE TEMP MACRO internal_as_time(x) AS CASE WHEN typeof(x) = 'VARCHAR' THEN cast_to_type(internal_as_moment(CAST(x AS VARCHAR)), coalesce(x, '')) ELSE x END;
+CREATE OR REPLACE TEMP MACRO internal_as_rounded_time(x) AS
+  CASE WHEN typeof(x) = 'VARCHAR' THEN cast_to_type(internal_as_rounded_moment(CAST(x AS VARCHAR)), coalesce(x, '')) ELSE x END;
 CREATE OR REPLACE TEMP MACRO internal_for_date_part(part, x, unit) AS date_part('microseconds', x) * unit,
   (part, x) AS CASE WHEN regexp_full_match(part, '(?i)s(ec(ond)?s?)?') THEN date_part('microseconds', x) / 1000000
   WHEN regexp_full_match(part, '(?i)(m|milli)s(ec(ond)?s?)?') THEN date_part('microseconds', x) / 1000 ELSE date_part(part, x) END;
-CREATE OR REPLACE TEMP MACRO internal_as_finite(x) AS CASE WHEN suffix(CAST(x AS VARCHAR), 'infinity')
-  THEN error('a part of infinity is asked for' || chr(10) || 'Write CASE WHEN isfinite(x) THEN extract(year FROM x) END.') ELSE x END;
 
 CREATE OR REPLACE TEMP MACRO internal_as_double(x) AS CAST(x AS DOUBLE);
 CREATE OR REPLACE TEMP MACRO internal_as_number(x) AS nullif(x, 'NaN'::DOUBLE);
@@ -27,8 +27,7 @@ CREATE OR REPLACE TEMP MACRO internal_for_text_arrow(x, member) AS internal_json
 CREATE OR REPLACE TEMP MACRO internal_for_json_extract_path(x, member) AS internal_for_arrow(x, member);
 CREATE OR REPLACE TEMP MACRO internal_for_json_extract_path_text(x, member) AS internal_for_text_arrow(x, member);
 CREATE OR REPLACE TEMP MACRO internal_for_json_each(x) AS TABLE
-  SELECT #key AS key, CASE WHEN #type IN ('DOUBLE', 'OBJECT', 'ARRAY') THEN internal_for_arrow(x, #key) ELSE #value END AS value
-  FROM json_each(x) #each(#key, #value, #type) WHERE json_type(x) = 'OBJECT' OR error('json_each takes an object' || chr(10) || 'Write json_each(x, ''$'') for a list.');
+  SELECT unnest(json_keys(x)) AS key, CAST(unnest(string_split(nullif(internal_as_values(x), ''), chr(0))) AS JSON) AS value;
 
 CREATE OR REPLACE TEMP MACRO internal_as_bytes(x) AS
   CASE WHEN typeof(x) = 'VARCHAR' AND prefix(CAST(x AS VARCHAR), '\x') THEN from_hex(substr(CAST(x AS VARCHAR), 3)) ELSE CAST(x AS BLOB) END;
@@ -58,6 +57,8 @@ CREATE OR REPLACE TEMP MACRO internal_for_array_to_string(list, separator) AS
 CREATE OR REPLACE TEMP MACRO internal_as_members(x) AS coalesce(x, [NULL]);
 CREATE OR REPLACE TEMP MACRO internal_as_place(x) AS CASE WHEN contains(typeof(x), 'INT') AND TRY_CAST(x AS BIGINT) < 0
   THEN error('a subscript is negative' || chr(10) || 'To count from the end, write list_extract(x, -1) or list_slice(x, -2, -1).') ELSE x END;
+CREATE OR REPLACE TEMP MACRO internal_as_flat(x) AS CASE WHEN suffix(typeof(x), '[][]')
+  THEN error('an array has one dimension' || chr(10) || 'Write [a, b] or list(x) for a list of lists, and to_json(x) to make a text of it.') ELSE x END;
 CREATE OR REPLACE TEMP MACRO internal_as_joined(x) AS CASE WHEN suffix(typeof(x), '[]') AND x IS NULL
   THEN error('|| has met a list that is null' || chr(10) || 'Write list_concat(a, b), which skips it.') ELSE x END;
 CREATE OR REPLACE TEMP MACRO internal_as_column(x) AS CASE WHEN suffix(typeof(x), ')') AND prefix(typeof(x), 'STRUCT')

@@ -1,7 +1,8 @@
 package dialect
 
 // DuckDB and Go read regular expressions as RE2 does. Its classes have only ASCII. And DuckDB replaces the first
-// alternative that matches, where PostgreSQL replaces the longest, so replacing and splitting are done here.
+// alternative that matches, where PostgreSQL replaces the longest, so replacing and splitting are done here
+// unless direct.go proves that both agree.
 
 import (
 	"fmt"
@@ -43,8 +44,8 @@ var classes = map[string]string{
 }
 
 var (
-	// regexpPart matches an escape, a bracket, the beginning of a group with options, or a quantifier.
-	regexpPart = regexp.MustCompile(`(?s)\\[pPx]\{\w+\}|\\.|\[\^?\]?(?:\[:\w+:\]|\\.|[^\]])*\]|\(\?|(?:[*+?]|\{\d+,\d*\})\??|\|`)
+	// regexpPart matches a choice of words, an escape, a bracket, the beginning of a group with options, or a quantifier.
+	regexpPart = regexp.MustCompile(`(?s)\((?:\?:)?[\pL\d_-]*(?:\|[\pL\d_-]*)+\)|\\[pPx]\{\w+\}|\\.|\[\^?\]?(?:\[:\w+:\]|\\.|[^\]])*\]|\(\?|(?:[*+?]|\{\d+,\d*\})\??|\|`)
 	// bracketPart matches an escape or a class within a bracket.
 	bracketPart = regexp.MustCompile(`(?s)\\.|\[:\w+:\]`)
 	// leadingFlags matches the flags that a pattern gives itself.
@@ -99,6 +100,9 @@ func translate(pattern, flags string) translation {
 func (t *translation) part(part string) string {
 	switch {
 	case part == "(?":
+	case part[0] == '(':
+		t.hasGreedy = true
+		return longestFirst(part)
 	case part[0] == '[':
 		return t.bracket(part)
 	case part == `\w`, part == `\s`:
@@ -114,6 +118,14 @@ func (t *translation) part(part string) string {
 		t.hasGreedy = true
 	}
 	return part
+}
+
+// longestFirst sorts a choice of words. PostgreSQL gives a group the longest one that fits, and RE2 the first.
+func longestFirst(choice string) string {
+	inside := strings.TrimLeft(choice, "(?:")
+	words := strings.Split(strings.TrimSuffix(inside, ")"), "|")
+	slices.SortStableFunc(words, func(a, b string) int { return len(b) - len(a) })
+	return strings.TrimSuffix(choice, inside) + strings.Join(words, "|") + ")"
 }
 
 func (t *translation) bracket(bracket string) string {

@@ -20,6 +20,7 @@ type statement struct {
 	texts      []string // of the tokens
 	enclosures []enclosure
 	steps      int // see spend
+	proofSteps int // see proofStepsMax
 	err        error
 }
 
@@ -219,6 +220,18 @@ func (s *statement) valueEnd(first int) int {
 		}
 	}
 	s.spend(last - first)
+	return last
+}
+
+// aggregateEnd returns the last token of a call, with its FILTER and its OVER.
+func (s *statement) aggregateEnd(call int) int {
+	last := s.ends[call+1]
+	if s.is(last+1, "filter") && s.isCall(last+1) {
+		last = s.ends[last+2]
+	}
+	if s.is(last+1, "over") && last+2 < len(s.tokens) {
+		last = max(last+2, s.ends[last+2])
+	}
 	return last
 }
 

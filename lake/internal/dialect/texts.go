@@ -154,7 +154,7 @@ func (s *statement) printer(value span) string {
 func (s *statement) mayBeCompound(value span) bool {
 	isTable := value.len() == 1 && s.tables[strings.ToLower(s.at(value.first).Name())]
 	isRow := s.is(value.first, "row") || s.is(value.first, "(") && len(s.split(s.inside(value.first), ",")) > 1
-	return !s.isConstant(value) && (s.hasLists || s.hasBytes || isTable || isRow)
+	return !s.isConstant(value) && (s.lists > 0 || s.hasBytes || isTable || isRow)
 }
 
 // mayPrintDifferently is false for most values that are no booleans and no lists.

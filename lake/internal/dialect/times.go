@@ -141,8 +141,12 @@ func (s *statement) timeOfText(value span) {
 	isTime := s.has(value, func(i int) bool {
 		return s.at(i).Name() == "time" || s.is(i, "trading_day", "interval", "now", "date_trunc", "date", "timestamp", "timestamptz", "current_date", "current_timestamp")
 	})
-	if !isTime && !s.isConstant(value) && !s.is(value.first, "null") {
+	switch {
+	case isTime, s.isConstant(value), s.is(value.first, "null"):
+	case s.meetsEventTime(s.withCasts(value)):
 		s.wrap(value, "time")
+	default:
+		s.wrap(value, "rounded_time")
 	}
 }
 
@@ -263,8 +267,13 @@ func (s *statement) seconds(call int) {
 
 // finite refuses a part of infinity, which is null in DuckDB. The time is the last argument of the call.
 func (s *statement) finite(call int) {
-	if each := s.split(s.inside(call+1), ",", "from"); s.hasInfinity && len(each) == 2 && !s.isConstant(each[1]) {
-		s.wrap(each[1], "finite")
+	each := s.split(s.inside(call+1), ",", "from")
+	if len(each) != 2 {
+		return
+	}
+	isUntyped := s.isConstant(each[1]) && s.typeOf(s.at(each[1].first)) == ""
+	if !isUntyped && !s.isOurColumn(each[1], "time", "trading_day") {
+		s.enclose(each[1], " "+FiniteFunction+"(", ")")
 	}
 }
 

@@ -92,6 +92,18 @@ extract(year from least(x, 'infinity')), extract(second from x) from (values (ti
 *, 2 * 3 from (values ('a', 1, 2)) a(y, x, w) full join (values (3, 'b', 2)) b(x, z, w) using (w, x) left join (values (2, 3, 'c')) c(w, x, u) using (w, x) order by 2
 * from (select * from ((values ('a', 1)) a(y, x) join (select 1 as x) b using (x))) t join (values (1)) c(n) on n in (1, 2) union all select 2, 'b', 3
 * from (values (1)) a(x) join (values (1)) b(x) using (x)
+* from json_each('{"a": 1.10, "b": [1, {"a": "]"}], "a": 2.20, "a" : "\u00e9\",:", "": {}}')
+timestamp '2026-12-14 10:30:05.1234567', '2026-12-31 23:59:59.9999996+02'::timestamptz, cast('2026-12-14T10:30:05.0000005' as timestamp), time '10:59:59.9999999', '10:30:05.1234567'::time, interval '00:00:01.1234567'
+x::timestamptz, x::date, t = '2026-12-14 10:30:05.1234567Z', '10:30:05.1234567' from (values ('2026-12-14 23:59:59.999999600Z', timestamptz '2026-12-14 10:30:05.123457Z'), (null, null)) v(x, t)
+timestamp '2026-12-14 10:30:05.5'::timestamp(0), '2026-12-14 10:30:05.6789'::timestamp(3), extract(second from timestamp '2026-12-14 10:30:05.5'::timestamp(0))
+extract(hour from t), extract(epoch from i), extract(dow from d), date_part('year', nullif(d, d)), extract(hour from z) from (values (time '10:30', interval '1 day', date '2026-12-14', timestamptz '2026-12-14 10:30Z')) v(t, i, d, z)
+array[x, x + 1], array_agg(x) over (order by x), array(select 1) || array[x], x = any(array[x, 2]) from (values (1), (null)) v(x) order by x
+array_agg(distinct x order by x) filter (where x > 1), array_agg(x order by x desc), (array_agg(x order by x))[1], array[max(x), null] from (values (1), (2)) v(x)
+0.1::real::float8, cast(0.1::real as double precision), 0.1 between 0.1::real and 1, 0.1 between 0 and 0.1::real, 0.1::real is null
+regexp_replace(x, '\s+', '_', 'g'), regexp_replace(x, '^\s+|\s+$', '', 'g'), regexp_replace(x, '(\w+)-(usdt|usd)', '\2\\\1', 'i'), regexp_replace(x, '^.', '', 'g'), regexp_replace(x, 'x*', '-'), regexp_replace(x, '(x)?-', '[\1]') from (values (E' e-USDT\n BTC-USD '), (''), (null)) v(x)
+regexp_split_to_array(x, '[-\s]+'), regexp_split_to_array(x, '-$'), regexp_split_to_array(x, '^-') from (values ('--é b-'), (''), (null)) v(x)
+regexp_replace('BTCUSDT1', '(USD|USDT)(.*)', '[\1|\2]'), regexp_replace('abc', '(?:|a|ab)(b?c)', '[\1]'), regexp_replace('(a|ab)', '\(a|ab\)', '')
+x::time, x::interval, '23:59:59.9999999'::time, date 'infinity', date '-infinity', (n || ' days')::interval from (values ('10:30:05.1234567', 2)) v(x, n)
 -- ambiguous
 'abc' similar to 'a.c' -- regexp_full_match
 timestamptz '2026-07-14 10:30Z' at time zone 'CET' -- Europe/Brussels
@@ -166,6 +178,15 @@ row(1, 'a b') -- json_array
 distinct (1, 2) as r -- json_array
 * from (values ('a', 1)) a(y, x) natural join (values (1, 'b')) b(x, z) -- a.*
 * from (values (0)) c(n), (values ('a', 1)) a(y, x) join (values (1, 'b')) b(x, z) using (x) -- a.*
+array[x, x] from (values (array[1, 2])) v(x) -- list of lists
+(array_agg(x))[1] from (values (string_to_array('a,b', ','))) v(x) -- list of lists
+array(select array[1, 2]) -- list of lists
+extract(year from (j->>'t')::date) from (values ('{"t": "infinity"}'::json)) v(j) -- isfinite
+0.1::real = '0.1' -- float8
+0.1 in (0.1::real, 2) -- float8
+0.1 = any('{0.1}'::real[]) -- float8
+('{{a,b},{c,d}}'::text[])[1] -- list of lists
+('[0:1]={5,6}'::int[])[1] -- begins at 1
 -- fail
 1 / 0 -- nullif
 1.0 / 0 -- nullif

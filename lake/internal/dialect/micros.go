@@ -1,0 +1,112 @@
+package dialect
+
+// PostgreSQL rounds a time's digits beyond microseconds, and DuckDB cuts them off. An event's are cut off too. So a time
+// that is compared with an event's stays cut, and finds the event that was sent with it.
+
+import (
+	"fmt"
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/countinghouse/countinghouse/lake/query/sqltext"
+)
+
+const microDigits = 6
+
+// clockBefore matches the hours, minutes and seconds with which a text ends.
+var clockBefore = regexp.MustCompile(`(\d+):(\d\d?):(\d\d?)$`)
+
+// Rounded returns the text of a time or an interval with at most six decimals in its seconds.
+func Rounded(text string) string {
+	whole, after, _ := strings.Cut(text, ".")
+	rest := strings.TrimLeft(after, "0123456789")
+	digits := after[:len(after)-len(rest)]
+	if len(digits) <= microDigits || !strings.Contains(whole[max(len(whole)-3, 0):], ":") {
+		return text
+	}
+	fraction, _ := strconv.ParseFloat("."+digits, 64) // they are digits
+	if micros := int(math.RoundToEven(fraction * 1e6)); micros < 1e6 {
+		return whole + "." + strconv.Itoa(1e6 + micros)[1:] + rest
+	}
+	m := clockBefore.FindStringSubmatch(whole)
+	if m == nil {
+		return text
+	}
+	seconds := 0
+	for _, part := range m[1:] {
+		n, _ := strconv.Atoi(part) // DuckDB refuses too large a number
+		seconds = 60*seconds + n
+	}
+	seconds++
+	return fmt.Sprintf("%s%02d:%02d:%02d%s", strings.TrimSuffix(whole, m[0]), seconds/3600, seconds/60%60, seconds%60, rest)
+}
+
+// roundLiteral rounds a text that follows its type. Package query asks DuckDB for the types of other texts.
+func (s *statement) roundLiteral(i int) {
+	isTyped := s.is(i-1, "time", "timestamp", "timestamptz", "interval") || s.endsZonedType(i-1)
+	if rounded := Rounded(s.texts[i]); isTyped && rounded != s.texts[i] && !s.meetsEventTime(s.withCasts(span{i, i})) {
+		s.texts[i] = rounded
+	}
+}
+
+func roundedTimeText(text string) (string, error) { return TimeText(Rounded(text)) }
+
+// EventTimes returns the function that says whether a literal or a parameter of a statement is compared with the times of events.
+func EventTimes(tokens []sqltext.Token) func(at int) bool {
+	studied := sync.OnceValue(func() *statement {
+		s := newStatement(tokens)
+		s.facts = s.findFacts(nil)
+		return s
+	})
+	return func(at int) bool {
+		s := studied()
+		return s.meetsEventTime(s.withCasts(span{at, at}))
+	}
+}
+
+// withCasts extends a value by the casts and brackets around it.
+func (s *statement) withCasts(value span) span {
+	for s.err == nil {
+		s.spend(1)
+		before, after := value.first-1, value.last+1
+		switch {
+		case s.is(before, typedLiterals...):
+			value.first--
+		case s.endsZonedType(before):
+			value.first -= 4
+		case s.is(after, "::"):
+			value.last = s.typeEnd(after + 1)
+		case s.is(before, "(") && s.is(before-1, "cast", "try_cast") && s.ends[before] > 0:
+			value = span{before - 1, s.ends[before]}
+		case s.is(before, "(") && s.is(after, ")") && !s.endsValue(before-1) && !s.is(before-1, "in"):
+			value = span{before, after}
+		default:
+			return value
+		}
+	}
+	return value
+}
+
+func (s *statement) meetsEventTime(value span) bool {
+	if value.first < 0 {
+		return false
+	}
+	isTime := func(i int) bool { return s.at(i).Name() == "time" && !s.aliases["time"] }
+	follows := func(keyword int) bool { return isTime(keyword-1) || s.is(keyword-1, "not") && isTime(keyword-2) }
+	before, after, open := value.first-1, value.last+1, s.parents[value.first]
+	switch {
+	case s.is(before, comparisonOperators...), s.is(before, "between"):
+		return follows(before)
+	case s.is(after, comparisonOperators...):
+		return isTime(s.valueEnd(after + 1))
+	case s.is(before, "and") && s.endsValue(before-1):
+		between := s.valueBefore(before).first - 1
+		return s.is(between, "between") && follows(between)
+	case s.is(open-1, "in"):
+		return follows(open - 1)
+	}
+	return s.isOurArgument(value.first)
+}
