@@ -44,7 +44,10 @@ const (
 )
 
 // failure is an error in the form that clients get.
-type failure struct{ code, message, hint string }
+type failure struct {
+	code, message, hint string
+	position            int // of a character in the client's text, from 1; 0 if it is unknown
+}
 
 // Error implements error.
 func (f *failure) Error() string {
@@ -123,7 +126,7 @@ func failureOf(err error) *failure {
 }
 
 func (f *failure) response(severity string) *pgproto3.ErrorResponse {
-	return &pgproto3.ErrorResponse{Severity: severity, SeverityUnlocalized: severity, Code: f.code, Message: f.message, Hint: f.hint}
+	return &pgproto3.ErrorResponse{Severity: severity, SeverityUnlocalized: severity, Code: f.code, Message: f.message, Hint: f.hint, Position: int32(f.position)}
 }
 
 func quoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }

@@ -1,12 +1,14 @@
 package pgserver
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/countinghouse/countinghouse/lake/laketest"
@@ -46,6 +48,7 @@ func testMeanings(t *testing.T, e *query.Engine) {
 	}
 	testNow(t, conn)
 	testDeclaredTypes(t, conn)
+	testPositions(t, conn.PgConn())
 	const both = `SELECT concat_ws(' ', 7 / 2, sum(x) / 2, 'ab' SIMILAR TO 'a%', array_agg(x ORDER BY x DESC)[1] IS NULL) FROM (VALUES (7::bigint), (NULL)) v(x)`
 	chosen, err := pgx.Connect(t.Context(), url(address)+"&options=-c%20dialect%3Dpostgresql")
 	if err != nil {
@@ -100,6 +103,26 @@ func testDeclaredTypes(t *testing.T, conn *pgx.Conn) {
 	}
 	if got, err := one(t, conn, "SELECT date '-infinity'"); got != pgtype.NegativeInfinity {
 		t.Errorf("an infinite date in binary: %v, %v", got, err)
+	}
+}
+
+func testPositions(t *testing.T, conn *pgconn.PgConn) {
+	for _, marked := range []string{
+		"select upper('é'),\n 1 from trades whre ‸x = 1", "set application_name = 'é'; /* a */ select j->>'a' from t order ‸time", "select 1 a ‸upper(b)",
+		"declare c cursor for select 1 from ‸where", "copy (select 1 from ‸where) to stdout",
+	} {
+		before, after, _ := strings.Cut(marked, "‸")
+		_, err := conn.Exec(t.Context(), before+after).ReadAll()
+		errs := []error{err}
+		if !strings.Contains(marked, ";") {
+			_, err = conn.Prepare(t.Context(), "", before+after, nil)
+			errs = append(errs, err)
+		}
+		for _, err := range errs {
+			if e, _ := errors.AsType[*pgconn.PgError](err); e == nil || int(e.Position) != len([]rune(before))+1 || strings.Contains(e.Message, "internal") {
+				t.Errorf("%s: %#v", marked, err)
+			}
+		}
 	}
 }
 

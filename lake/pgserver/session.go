@@ -312,8 +312,9 @@ func (c *session) prepareQuery(tokens []sqltext.Token, parameters []uint32) (*st
 		}
 		if s.query, err = conn.Prepare(c.skipping(ctx), text, types); err != nil {
 			c.server.config.Log.Debug("a statement was refused", "user", c.user, "error", err, "statement", s.sent, "translated", text)
+			return withOffset(ctx, conn, err, s.sent)
 		}
-		return err
+		return nil
 	})
 	if err != nil {
 		return nil, err
@@ -354,7 +355,7 @@ func (c *session) simpleQuery(text string) error {
 		c.server.metrics.statements.Inc()
 		s, err := c.prepare(tokens, nil)
 		if err != nil {
-			return err
+			return withPosition(err, text)
 		}
 		if len(s.parameters) > 0 {
 			return &failure{code: "42P02", message: "there is no parameter $1", hint: "Parameters need the extended protocol."}
@@ -455,7 +456,7 @@ func (c *session) parse(m *pgproto3.Parse) error {
 	}
 	s, err := c.prepare(tokens, m.ParameterOIDs)
 	if err != nil {
-		return err
+		return withPosition(err, m.Query)
 	}
 	s.text, s.prepared = text, time.Now()
 	c.statements[m.Name] = s

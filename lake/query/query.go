@@ -55,6 +55,22 @@ func (w *window) refuseWriting(ctx context.Context, text string) error {
 	return ErrReadOnly
 }
 
+// SyntaxError is what DuckDB's parser says about a text.
+type SyntaxError struct {
+	Message string `json:"error_message"`
+	Offset  int    `json:"position,string"` // in bytes
+}
+
+// SyntaxErrorIn returns the first syntax error of a text, if the parser knows its place.
+func (c *Conn) SyntaxErrorIn(ctx context.Context, text string) (e SyntaxError, isFound bool) {
+	e.Offset = -1
+	tree, err := c.text(ctx, "SELECT json_serialize_sql($1::VARCHAR)::VARCHAR", text)
+	if err == nil {
+		err = json.Unmarshal([]byte(tree), &e)
+	}
+	return e, err == nil && 0 <= e.Offset && e.Offset <= len(text)
+}
+
 // Query runs one query over the newest cut. The caller closes the rows.
 func (s *Session) Query(ctx context.Context, query string, args ...any) (*sql.Rows, error) {
 	tokens, err := s.open(ctx, query)
