@@ -67,7 +67,8 @@ func TestAQueryOpensOnlyItsFilesOfADirectory(t *testing.T) {
 	check("0", "select count(*) from trades where time < '2019-01-01'")
 	check("12; 12", "select trades from bars('12h') where time::date = '2020-03-20'")
 	check("24", "select trades from daily_bars('UTC') where trading_day = '2020-03-20'")
-	if _, err := openEngine(t, Config{Lake: lake}).Query(t.Context(), ids+"true"); !strings.Contains(fmt.Sprint(err), "time_day=2020-03-01") {
+	inOrder := openEngine(t, Config{Lake: lake, Threads: 1}) // a second thread might fail first, at the second day
+	if _, err := inOrder.Query(t.Context(), ids+"true"); !strings.Contains(fmt.Sprint(err), "time_day=2020-03-01") {
 		t.Errorf("a query that needs a damaged file: %v", err)
 	}
 }
