@@ -33,7 +33,7 @@ func (a *aside) rows(t *tables.Table, wanted warehouse.Wanted) string {
 }
 
 func (a *aside) eachRow(query string, yield func(columns []Vector, row int)) error {
-	result, err := a.stream(a.reading.ctx, query)
+	result, err := a.streamRows(a.reading.ctx, query)
 	if err != nil {
 		return err
 	}

@@ -15,6 +15,7 @@ import "C"
 
 import (
 	"cmp"
+	"encoding/binary"
 	"fmt"
 	"runtime/cgo"
 	"unsafe"
@@ -110,10 +111,22 @@ func countinghouse_scalar(p, input, output unsafe.Pointer) {
 // writable returns a vector for Slice and setNull.
 func writable(out bindings.Vector) *Vector {
 	bindings.VectorEnsureValidityWritable(out)
-	return &Vector{data: bindings.VectorGetData(out), valid: bindings.VectorGetValidity(out)}
+	return &Vector{native: out, data: bindings.VectorGetData(out), valid: bindings.VectorGetValidity(out)}
 }
 
 func (v *Vector) setNull(row int) { *(*uint64)(unsafe.Add(v.valid, row/64*8)) &^= 1 << (row % 64) }
+
+// setText sets a text, which must be UTF-8. A short one lies in the vector itself, and needs no call of DuckDB.
+func (v *Vector) setText(row int, text []byte) {
+	if len(text) > stringInlineMax {
+		bindings.VectorAssignStringElementLen(v.native, bindings.IdxT(row), text)
+		return
+	}
+	var inline [stringBytes]byte
+	binary.NativeEndian.PutUint32(inline[:], uint32(len(text)))
+	copy(inline[stringInlineAt:], text)
+	Slice[[stringBytes]byte](v, row+1)[row] = inline
+}
 
 // registerScan defines rowsFunction and scanFunction.
 func (e *Engine) registerScan(conn bindings.Connection) error {

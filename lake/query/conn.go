@@ -121,6 +121,11 @@ func (c *Conn) stream(ctx context.Context, query string, args ...*string) (*Resu
 	return r.started(r.startUnchecked(query, args))
 }
 
+// streamRows is stream for a SELECT over files. DuckDB binds it only once; see Result.run.
+func (c *Conn) streamRows(ctx context.Context, query string) (*Result, error) {
+	return c.stream(ctx, "FROM query($1)", &query)
+}
+
 // queryText is window.text.
 func (c *Conn) queryText(ctx context.Context, query, argument string) (text string, err error) {
 	r, err := c.stream(ctx, query, &argument)

@@ -266,7 +266,7 @@ func eachMember(json *Type, show func(jsontext.Value) []byte) func([]Vector, int
 				results.setNull(row)
 				return err
 			}
-			bindings.VectorAssignStringElementLen(out, bindings.IdxT(row), member)
+			results.setText(row, member)
 			return err
 		})
 	}

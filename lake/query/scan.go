@@ -240,7 +240,7 @@ func (r *fileReader) open(s *scan, p part) (err error) {
 		rows = s.unfinishedRows(r.conn, p)
 	}
 	r.rows = p.rows
-	r.result, err = r.conn.stream(ctx, fmt.Sprintf("SELECT %s FROM (%s)", s.selectList, rows))
+	r.result, err = r.conn.streamRows(ctx, fmt.Sprintf("SELECT %s FROM (%s)", s.selectList, rows))
 	if err != nil && ctx.Err() == nil {
 		first, _, _ := strings.Cut(err.Error(), "\n")
 		return errors.New(first)

@@ -200,7 +200,7 @@ func ColumnName(name string) string {
 			for j := s.arguments(i)[0].last + 1; j <= s.ends[i+1]; j++ {
 				s.tokens[j].Space, s.texts[j] = "", ""
 			}
-		case word == arrowFunctions["->"]:
+		case word == arrowFunctions["->"], word == innerArrow:
 			s.texts[i], s.texts[s.arguments(i)[0].last+1] = "", " ->"
 		case word == arrowFunctions["->>"]:
 			s.texts[i], s.texts[s.arguments(i)[0].last+1] = "", " ->>"

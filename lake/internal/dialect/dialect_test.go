@@ -61,6 +61,9 @@ func TestOnlyWholeJSONHasMembers(t *testing.T) {
 			t.Errorf("%s: %s, %v", text, member, err)
 		}
 	}
+	if member, err := key.Member([]byte(`{"\\": "\",\\", "b": {"a": 1}, "a": [":"], "c": "a"}`)); string(member) != `[":"]` || err != nil {
+		t.Errorf("%s, %v", member, err)
+	}
 	if member, err := key.Member([]byte(` {"a": 1, "\u0061": 1.10 , "b": 2} `)); string(member) != "1.10" || err != nil {
 		t.Errorf("%s, %v", member, err)
 	}

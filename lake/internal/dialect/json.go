@@ -15,6 +15,9 @@ import (
 
 var arrowFunctions = map[string]string{"->": standInPrefix + "arrow", "->>": standInPrefix + "text_arrow"}
 
+// innerArrow is -> without the cast to JSON, which would parse the member only for the next operator.
+const innerArrow = standInPrefix + "inner_arrow"
+
 // arrows rewrites a chain such as data->'a'->>'b', whose first operator is at i.
 func (s *statement) arrows(i int) {
 	if !s.endsValue(i - 1) {
@@ -35,7 +38,11 @@ func (s *statement) arrows(i int) {
 		}
 		last := s.valueEnd(key)
 		s.texts[i] = ","
-		s.enclose(span{json.first, last}, " "+arrowFunctions[s.at(i).Text]+"(", ")")
+		function := arrowFunctions[s.at(i).Text]
+		if s.is(i, "->") && s.is(last+1, "->", "->>") {
+			function = innerArrow
+		}
+		s.enclose(span{json.first, last}, " "+function+"(", ")")
 		i = last + 1
 	}
 }
@@ -67,6 +74,7 @@ var duckPath = regexp.MustCompile(`^(/|\$($|[.[]))`)
 // JSONKey is the right side of -> or ->>.
 type JSONKey struct {
 	name    string
+	quoted  []byte // the name in JSON without escapes
 	place   int
 	isPlace bool
 }
@@ -80,7 +88,7 @@ func ParseJSONKey(text, sqlType string) (*JSONKey, error) {
 		return nil, RefusalError(fmt.Sprintf("%.80q is no plain key of JSON\n"+
 			`Write json_extract_string(x, '$.a.b') for a path, and json_extract_string(x, '$."/a"') for a key that looks like one.`, text))
 	}
-	return &JSONKey{name: text}, nil
+	return &JSONKey{name: text, quoted: []byte(`"` + text + `"`)}, nil
 }
 
 const errQuotedPlace = RefusalError("a list in JSON has no keys\nWrite x->0 without quotes, or x->$1::int.")
@@ -113,9 +121,14 @@ func isInteger(text string) bool {
 }
 
 func (k *JSONKey) ofObject(json jsontext.Value) (member jsontext.Value) {
+	mayRepeat := bytes.IndexByte(json, '\\') >= 0 || bytes.Count(json, k.quoted) > 1
 	for name, value := range membersOf(json) {
-		if string(JSONText(name)) == k.name {
-			member = value
+		if string(JSONText(name)) != k.name {
+			continue
+		}
+		member = value
+		if !mayRepeat {
+			break
 		}
 	}
 	return member
@@ -191,13 +204,16 @@ func membersOf(json jsontext.Value) iter.Seq2[jsontext.Value, jsontext.Value] {
 }
 
 func closingQuote(json []byte, opening int) int {
-	i := opening + 1
-	for ; json[i] != '"'; i++ {
-		if json[i] == '\\' {
-			i++
+	for i := opening; ; {
+		i += 1 + bytes.IndexByte(json[i+1:], '"')
+		escapes := 0
+		for json[i-1-escapes] == '\\' {
+			escapes++
+		}
+		if escapes%2 == 0 {
+			return i
 		}
 	}
-	return i
 }
 
 // JSONText returns what ->> makes of a member, and nil for null.

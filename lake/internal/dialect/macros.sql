@@ -22,7 +22,8 @@ CREATE OR REPLACE TEMP MACRO internal_for_regexp_split_to_array(string, pattern,
 CREATE OR REPLACE TEMP MACRO internal_for_regexp_split_to_table(string, pattern, flags := '') AS unnest(internal_for_regexp_split_to_array(string, pattern, flags));
 
 CREATE OR REPLACE TEMP MACRO internal_as_json(x) AS internal_json(x);
-CREATE OR REPLACE TEMP MACRO internal_for_arrow(x, member) AS CAST(internal_json_member(x, CAST(member AS VARCHAR), typeof(member)) AS JSON);
+CREATE OR REPLACE TEMP MACRO internal_for_inner_arrow(x, member) AS internal_json_member(x, CAST(member AS VARCHAR), typeof(member));
+CREATE OR REPLACE TEMP MACRO internal_for_arrow(x, member) AS CAST(internal_for_inner_arrow(x, member) AS JSON);
 CREATE OR REPLACE TEMP MACRO internal_for_text_arrow(x, member) AS internal_json_member_text(x, CAST(member AS VARCHAR), typeof(member));
 CREATE OR REPLACE TEMP MACRO internal_for_json_extract_path(x, member) AS internal_for_arrow(x, member);
 CREATE OR REPLACE TEMP MACRO internal_for_json_extract_path_text(x, member) AS internal_for_text_arrow(x, member);
