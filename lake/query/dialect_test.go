@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
 )
@@ -75,11 +74,11 @@ func TestEveryInterfaceHasPostgreSQLsMeanings(t *testing.T) {
 	}
 	for _, condition := range []string{
 		"time = $1", "$1::timestamptz = t.time", "time between $1 and $1", "time in ($1)", "time = 'SENT'", "t.time = timestamptz 'SENT'",
-		"time = cast('SENT' as timestamp with time zone)", "time = (instrument[:0] || $1)::timestamptz",
+		"time = cast('SENT' as timestamp with time zone)", "time = (left('a', 0) || $1)::timestamptz",
 	} {
-		_, first, _ := firstCell(t, c, "select min(time)::timestamp::text from trades")
-		sent := must(time.Parse(time.DateTime, first)).Add(999).Format(time.RFC3339Nano)
-		text := "select (count(*) > 0)::text from trades t where $1 is not null and " + strings.ReplaceAll(condition, "SENT", sent)
+		const events = "(select time from trades union all select timestamptz '2026-12-14 10:30:05.123456Z') t"
+		sent := "2026-12-14T10:30:05.123456999Z"
+		text := "select (count(*) > 0)::text from " + events + " where $1 is not null and " + strings.ReplaceAll(condition, "SENT", sent)
 		if _, got, err := firstCell(t, c, text, &sent); got != "true" {
 			t.Errorf("an event is not found by its nanoseconds with %s: %v", condition, err)
 		}
