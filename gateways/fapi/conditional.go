@@ -60,12 +60,13 @@ func (o *state) writeConditional() object {
 		"algoId": o.ID, "clientAlgoId": o.clientID(), "algoType": "CONDITIONAL", "orderType": kinds.Type(o.kind(), o.side(), o.trigger), "symbol": o.In.Name,
 		"side": kinds.Side(o.side()), "positionSide": "BOTH", "timeInForce": kinds.Force(o.kind(), o.force()), "quantity": o.conditionalLots(), "algoStatus": o.phase(),
 		"triggerPrice": o.In.Ticks.FormatPrice(o.triggerPrice), "price": o.limit(), "workingType": "CONTRACT_PRICE", "closePosition": o.closesPosition(), "triggerTime": o.triggerTime(),
-		"reduceOnly": o.reduceOnly(), "priceProtect": false, "priceMatch": "NONE", "selfTradePreventionMode": o.selfTradeMode(), "icebergQuantity": nil, "goodTillDate": o.goodTill(),
+		"reduceOnly": o.reduceOnly(), "priceProtect": false, "priceMatch": "NONE", "selfTradePreventionMode": o.selfTradeMode(), "icebergQuantity": nil,
 		"actualOrderId": o.actualID(),
 	}
 	if o.priced() {
 		out["actualPrice"] = o.average()
 	}
+	o.writeGoodTill(out, "goodTillDate")
 	o.writeTimes(out, "createTime")
 	return out
 }

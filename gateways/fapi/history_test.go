@@ -240,7 +240,7 @@ func TestAllOrders(t *testing.T) {
 	}
 }
 
-// A bot's GTC order survives the settlement, and is reported unchanged.
+// A bot's GTC order survives the settlement, and is reported unchanged. A day order ends there, on a date that nobody knows before.
 func TestGTCOutlivesTheDay(t *testing.T) {
 	f := start(t)
 	s := f.server()
@@ -251,8 +251,11 @@ func TestGTCOutlivesTheDay(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.submit(1, pb.Side_SIDE_BUY, "3899", 1, "a day's")
-	if got := get(t, s, (*Server).openOrders, ""); strings.Count(got, `"timeInForce":"GTC"`) != 2 {
-		t.Errorf("before the settlement: %s", got)
+	before := get(t, s, (*Server).openOrders, "")
+	for _, once := range []string{`"timeInForce":"GTC"`, `"timeInForce":"GTD"`, `"goodTillDate"`} {
+		if strings.Count(before, once) != 1 {
+			t.Errorf("before the settlement, want one %s: %s", once, before)
+		}
 	}
 	prices := map[string]string{"IF2501": "3921.4", "IC2501": "5800.0", "IH2501": "2600.0"}
 	if _, err := pb.NewControlClient(f.options.Exchange).Settle(t.Context(), &pb.SettleRequest{Day: 20250102, Prices: prices}); err != nil {

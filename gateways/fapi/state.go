@@ -88,12 +88,22 @@ func (o *state) selfTradeMode() string {
 	return selfTradeMode(oneway.Urgent(pb.Offset(o.Offset), o.force(), o.trigger != 0))
 }
 
-// goodTill returns the last day of a GTD order in Unix milliseconds, and 0 for other orders.
-func (o *state) goodTill() int64 {
-	if o.Until == 0 {
-		return 0
+// goodTill returns the last day of a GTD order in Unix milliseconds, 0 for an order without an end, and nil for a day order.
+func (o *state) goodTill() *int64 {
+	switch {
+	case o.Force == record.GFD:
+		return nil
+	case o.Until == 0:
+		return new(int64)
 	}
-	return prices.Date(o.Until)
+	return new(prices.Date(o.Until))
+}
+
+// writeGoodTill adds goodTill, if it is known.
+func (o *state) writeGoodTill(out object, key string) {
+	if end := o.goodTill(); end != nil {
+		out[key] = *end
+	}
 }
 
 // stop returns the trigger price, "0" if there is none.
@@ -209,8 +219,9 @@ func (o *state) write(in *instrument) object {
 		"type": kinds.Type(o.kind(), o.side(), 0), "origType": kinds.Type(o.kind(), o.side(), o.trigger), "timeInForce": kinds.Force(o.kind(), o.force()), "price": o.limit(),
 		"origQty": decimalInt(o.Volume), "executedQty": decimalInt(o.Traded()), "reduceOnly": o.reduceOnly(), "closePosition": o.closesPosition(),
 		"cumQty": decimalInt(o.Traded()), "pair": o.In.Name,
-		"stopPrice": o.stop(), "workingType": "CONTRACT_PRICE", "priceProtect": false, "priceMatch": "NONE", "selfTradePreventionMode": o.selfTradeMode(), "goodTillDate": o.goodTill(),
+		"stopPrice": o.stop(), "workingType": "CONTRACT_PRICE", "priceProtect": false, "priceMatch": "NONE", "selfTradePreventionMode": o.selfTradeMode(),
 	}
+	o.writeGoodTill(out, "goodTillDate")
 	if o.priced() {
 		out["avgPrice"], out["cumQuote"] = o.average(), o.turnover(in)
 	}

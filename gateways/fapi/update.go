@@ -48,7 +48,7 @@ type orderUpdate struct {
 	StrategyStep int    `json:"ss"`
 	SelfTrade    string `json:"V"`
 	PriceMatch   string `json:"pm"`
-	GoodTill     int64  `json:"gtd"`
+	GoodTill     *int64 `json:"gtd,omitempty"`
 	fillUpdate
 }
 
@@ -87,8 +87,9 @@ func (o *state) conditionalEvent() object {
 	body := object{
 		"caid": o.clientID(), "aid": o.ID, "at": "CONDITIONAL", "o": kinds.Type(o.kind(), o.side(), o.trigger), "s": o.In.Name, "S": kinds.Side(o.side()), "ps": "BOTH",
 		"f": kinds.Force(o.kind(), o.force()), "q": o.conditionalLots(), "X": o.phase(), "tp": o.stop(), "p": o.limit(), "wt": "CONTRACT_PRICE", "R": o.reduceOnly(),
-		"ai": o.actualID(), "V": o.selfTradeMode(), "pm": "NONE", "cp": o.closesPosition(), "pP": false, "tt": o.triggerTime(), "gtd": o.goodTill(),
+		"ai": o.actualID(), "V": o.selfTradeMode(), "pm": "NONE", "cp": o.closesPosition(), "pP": false, "tt": o.triggerTime(),
 	}
+	o.writeGoodTill(body, "gtd")
 	if o.failure != "" {
 		body["rm"] = o.failure
 	}

@@ -91,9 +91,9 @@ func Side(s pb.Side) string {
 }
 
 // forces has the API's names of the times in force. The API has no name for a day order, and clients refuse
-// unknown names. To them it is a GTC order that expires.
+// unknown names. It is a GTD order whose date is not known, because only its settlement ends a trading day.
 var forces = map[pb.TimeInForce]string{
-	pb.TimeInForce_TIME_IN_FORCE_GFD: "GTC", pb.TimeInForce_TIME_IN_FORCE_IOC: "IOC", pb.TimeInForce_TIME_IN_FORCE_FOK: "FOK",
+	pb.TimeInForce_TIME_IN_FORCE_GFD: "GTD", pb.TimeInForce_TIME_IN_FORCE_IOC: "IOC", pb.TimeInForce_TIME_IN_FORCE_FOK: "FOK",
 	pb.TimeInForce_TIME_IN_FORCE_GTC: "GTC", pb.TimeInForce_TIME_IN_FORCE_GTD: "GTD",
 }
 

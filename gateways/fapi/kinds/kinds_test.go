@@ -48,7 +48,7 @@ func TestForce(t *testing.T) {
 			t.Errorf("%s comes back as %s", name, back)
 		}
 	}
-	for force, want := range map[pb.TimeInForce]string{pb.TimeInForce_TIME_IN_FORCE_GFD: "GTC", pb.TimeInForce_TIME_IN_FORCE_GTD: "GTD"} {
+	for force, want := range map[pb.TimeInForce]string{pb.TimeInForce_TIME_IN_FORCE_GFD: "GTD", pb.TimeInForce_TIME_IN_FORCE_GTD: "GTD"} {
 		if got := Force(pb.Kind_KIND_LIMIT, force); got != want {
 			t.Errorf("%s is told as %s", force, got)
 		}
