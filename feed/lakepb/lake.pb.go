@@ -491,6 +491,138 @@ func (x *PresentPart) GetBytes() uint64 {
 	return 0
 }
 
+type TextsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Lake  *LakeName              `protobuf:"bytes,1,opt,name=lake,proto3" json:"lake,omitempty"`
+	// The end of a transaction, or 0.
+	After uint64 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
+	// The last part ends with the transaction that has this position.
+	Through       uint64 `protobuf:"varint,3,opt,name=through,proto3" json:"through,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TextsRequest) Reset() {
+	*x = TextsRequest{}
+	mi := &file_feed_lakepb_lake_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TextsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TextsRequest) ProtoMessage() {}
+
+func (x *TextsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_feed_lakepb_lake_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TextsRequest.ProtoReflect.Descriptor instead.
+func (*TextsRequest) Descriptor() ([]byte, []int) {
+	return file_feed_lakepb_lake_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *TextsRequest) GetLake() *LakeName {
+	if x != nil {
+		return x.Lake
+	}
+	return nil
+}
+
+func (x *TextsRequest) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *TextsRequest) GetThrough() uint64 {
+	if x != nil {
+		return x.Through
+	}
+	return 0
+}
+
+// TextsPart has the three fields of each catalog.ID at the same index.
+type TextsPart struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Kinds   []byte                 `protobuf:"bytes,1,opt,name=kinds,proto3" json:"kinds,omitempty"`
+	Numbers []uint64               `protobuf:"fixed64,2,rep,packed,name=numbers,proto3" json:"numbers,omitempty"`
+	Texts   []uint64               `protobuf:"fixed64,3,rep,packed,name=texts,proto3" json:"texts,omitempty"`
+	// The end of the part's last transaction.
+	Through       uint64 `protobuf:"varint,4,opt,name=through,proto3" json:"through,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TextsPart) Reset() {
+	*x = TextsPart{}
+	mi := &file_feed_lakepb_lake_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TextsPart) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TextsPart) ProtoMessage() {}
+
+func (x *TextsPart) ProtoReflect() protoreflect.Message {
+	mi := &file_feed_lakepb_lake_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TextsPart.ProtoReflect.Descriptor instead.
+func (*TextsPart) Descriptor() ([]byte, []int) {
+	return file_feed_lakepb_lake_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *TextsPart) GetKinds() []byte {
+	if x != nil {
+		return x.Kinds
+	}
+	return nil
+}
+
+func (x *TextsPart) GetNumbers() []uint64 {
+	if x != nil {
+		return x.Numbers
+	}
+	return nil
+}
+
+func (x *TextsPart) GetTexts() []uint64 {
+	if x != nil {
+		return x.Texts
+	}
+	return nil
+}
+
+func (x *TextsPart) GetThrough() uint64 {
+	if x != nil {
+		return x.Through
+	}
+	return 0
+}
+
 var File_feed_lakepb_lake_proto protoreflect.FileDescriptor
 
 const file_feed_lakepb_lake_proto_rawDesc = "" +
@@ -523,11 +655,21 @@ const file_feed_lakepb_lake_proto_rawDesc = "" +
 	"\x05known\x18\x03 \x01(\x04R\x05known\"=\n" +
 	"\vPresentPart\x12\x18\n" +
 	"\acontent\x18\x01 \x01(\fR\acontent\x12\x14\n" +
-	"\x05bytes\x18\x02 \x01(\x04R\x05bytes2\x87\x02\n" +
+	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\"s\n" +
+	"\fTextsRequest\x123\n" +
+	"\x04lake\x18\x01 \x01(\v2\x1f.countinghouse.lake.v1.LakeNameR\x04lake\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x18\n" +
+	"\athrough\x18\x03 \x01(\x04R\athrough\"k\n" +
+	"\tTextsPart\x12\x14\n" +
+	"\x05kinds\x18\x01 \x01(\fR\x05kinds\x12\x18\n" +
+	"\anumbers\x18\x02 \x03(\x06R\anumbers\x12\x14\n" +
+	"\x05texts\x18\x03 \x03(\x06R\x05texts\x12\x18\n" +
+	"\athrough\x18\x04 \x01(\x04R\athrough2\xd9\x02\n" +
 	"\x04Lake\x12O\n" +
 	"\x04Find\x12\".countinghouse.lake.v1.FindRequest\x1a#.countinghouse.lake.v1.FindResponse\x12V\n" +
 	"\bDescribe\x12&.countinghouse.lake.v1.DescribeRequest\x1a\".countinghouse.lake.v1.Description\x12V\n" +
-	"\aPresent\x12%.countinghouse.lake.v1.PresentRequest\x1a\".countinghouse.lake.v1.PresentPart0\x01B4Z2github.com/countinghouse/countinghouse/feed/lakepbb\x06proto3"
+	"\aPresent\x12%.countinghouse.lake.v1.PresentRequest\x1a\".countinghouse.lake.v1.PresentPart0\x01\x12P\n" +
+	"\x05Texts\x12#.countinghouse.lake.v1.TextsRequest\x1a .countinghouse.lake.v1.TextsPart0\x01B4Z2github.com/countinghouse/countinghouse/feed/lakepbb\x06proto3"
 
 var (
 	file_feed_lakepb_lake_proto_rawDescOnce sync.Once
@@ -541,7 +683,7 @@ func file_feed_lakepb_lake_proto_rawDescGZIP() []byte {
 	return file_feed_lakepb_lake_proto_rawDescData
 }
 
-var file_feed_lakepb_lake_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_feed_lakepb_lake_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_feed_lakepb_lake_proto_goTypes = []any{
 	(*LakeName)(nil),        // 0: countinghouse.lake.v1.LakeName
 	(*FindRequest)(nil),     // 1: countinghouse.lake.v1.FindRequest
@@ -550,22 +692,27 @@ var file_feed_lakepb_lake_proto_goTypes = []any{
 	(*Description)(nil),     // 4: countinghouse.lake.v1.Description
 	(*PresentRequest)(nil),  // 5: countinghouse.lake.v1.PresentRequest
 	(*PresentPart)(nil),     // 6: countinghouse.lake.v1.PresentPart
+	(*TextsRequest)(nil),    // 7: countinghouse.lake.v1.TextsRequest
+	(*TextsPart)(nil),       // 8: countinghouse.lake.v1.TextsPart
 }
 var file_feed_lakepb_lake_proto_depIdxs = []int32{
 	0, // 0: countinghouse.lake.v1.FindRequest.lake:type_name -> countinghouse.lake.v1.LakeName
 	0, // 1: countinghouse.lake.v1.DescribeRequest.lake:type_name -> countinghouse.lake.v1.LakeName
 	0, // 2: countinghouse.lake.v1.PresentRequest.lake:type_name -> countinghouse.lake.v1.LakeName
-	1, // 3: countinghouse.lake.v1.Lake.Find:input_type -> countinghouse.lake.v1.FindRequest
-	3, // 4: countinghouse.lake.v1.Lake.Describe:input_type -> countinghouse.lake.v1.DescribeRequest
-	5, // 5: countinghouse.lake.v1.Lake.Present:input_type -> countinghouse.lake.v1.PresentRequest
-	2, // 6: countinghouse.lake.v1.Lake.Find:output_type -> countinghouse.lake.v1.FindResponse
-	4, // 7: countinghouse.lake.v1.Lake.Describe:output_type -> countinghouse.lake.v1.Description
-	6, // 8: countinghouse.lake.v1.Lake.Present:output_type -> countinghouse.lake.v1.PresentPart
-	6, // [6:9] is the sub-list for method output_type
-	3, // [3:6] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	0, // 3: countinghouse.lake.v1.TextsRequest.lake:type_name -> countinghouse.lake.v1.LakeName
+	1, // 4: countinghouse.lake.v1.Lake.Find:input_type -> countinghouse.lake.v1.FindRequest
+	3, // 5: countinghouse.lake.v1.Lake.Describe:input_type -> countinghouse.lake.v1.DescribeRequest
+	5, // 6: countinghouse.lake.v1.Lake.Present:input_type -> countinghouse.lake.v1.PresentRequest
+	7, // 7: countinghouse.lake.v1.Lake.Texts:input_type -> countinghouse.lake.v1.TextsRequest
+	2, // 8: countinghouse.lake.v1.Lake.Find:output_type -> countinghouse.lake.v1.FindResponse
+	4, // 9: countinghouse.lake.v1.Lake.Describe:output_type -> countinghouse.lake.v1.Description
+	6, // 10: countinghouse.lake.v1.Lake.Present:output_type -> countinghouse.lake.v1.PresentPart
+	8, // 11: countinghouse.lake.v1.Lake.Texts:output_type -> countinghouse.lake.v1.TextsPart
+	8, // [8:12] is the sub-list for method output_type
+	4, // [4:8] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_feed_lakepb_lake_proto_init() }
@@ -584,7 +731,7 @@ func file_feed_lakepb_lake_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_feed_lakepb_lake_proto_rawDesc), len(file_feed_lakepb_lake_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -25,6 +25,7 @@ const (
 	Lake_Find_FullMethodName     = "/countinghouse.lake.v1.Lake/Find"
 	Lake_Describe_FullMethodName = "/countinghouse.lake.v1.Lake/Describe"
 	Lake_Present_FullMethodName  = "/countinghouse.lake.v1.Lake/Present"
+	Lake_Texts_FullMethodName    = "/countinghouse.lake.v1.Lake/Texts"
 )
 
 // LakeClient is the client API for Lake service.
@@ -37,6 +38,8 @@ type LakeClient interface {
 	Describe(ctx context.Context, in *DescribeRequest, opts ...grpc.CallOption) (*Description, error)
 	// Present sends the lake's newest checkpoint of the present, in parts; see package feed/present. It sends nothing if there is none.
 	Present(ctx context.Context, in *PresentRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[PresentPart], error)
+	// Texts sends the ids that have a text, from the oldest on. A writer learns from them what v0.8 has trimmed.
+	Texts(ctx context.Context, in *TextsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[TextsPart], error)
 }
 
 type lakeClient struct {
@@ -86,6 +89,25 @@ func (c *lakeClient) Present(ctx context.Context, in *PresentRequest, opts ...gr
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Lake_PresentClient = grpc.ServerStreamingClient[PresentPart]
 
+func (c *lakeClient) Texts(ctx context.Context, in *TextsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[TextsPart], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Lake_ServiceDesc.Streams[1], Lake_Texts_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[TextsRequest, TextsPart]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Lake_TextsClient = grpc.ServerStreamingClient[TextsPart]
+
 // LakeServer is the server API for Lake service.
 // All implementations must embed UnimplementedLakeServer
 // for forward compatibility.
@@ -96,6 +118,8 @@ type LakeServer interface {
 	Describe(context.Context, *DescribeRequest) (*Description, error)
 	// Present sends the lake's newest checkpoint of the present, in parts; see package feed/present. It sends nothing if there is none.
 	Present(*PresentRequest, grpc.ServerStreamingServer[PresentPart]) error
+	// Texts sends the ids that have a text, from the oldest on. A writer learns from them what v0.8 has trimmed.
+	Texts(*TextsRequest, grpc.ServerStreamingServer[TextsPart]) error
 	mustEmbedUnimplementedLakeServer()
 }
 
@@ -114,6 +138,9 @@ func (UnimplementedLakeServer) Describe(context.Context, *DescribeRequest) (*Des
 }
 func (UnimplementedLakeServer) Present(*PresentRequest, grpc.ServerStreamingServer[PresentPart]) error {
 	return status.Error(codes.Unimplemented, "method Present not implemented")
+}
+func (UnimplementedLakeServer) Texts(*TextsRequest, grpc.ServerStreamingServer[TextsPart]) error {
+	return status.Error(codes.Unimplemented, "method Texts not implemented")
 }
 func (UnimplementedLakeServer) mustEmbedUnimplementedLakeServer() {}
 func (UnimplementedLakeServer) testEmbeddedByValue()              {}
@@ -183,6 +210,17 @@ func _Lake_Present_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Lake_PresentServer = grpc.ServerStreamingServer[PresentPart]
 
+func _Lake_Texts_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(TextsRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(LakeServer).Texts(m, &grpc.GenericServerStream[TextsRequest, TextsPart]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Lake_TextsServer = grpc.ServerStreamingServer[TextsPart]
+
 // Lake_ServiceDesc is the grpc.ServiceDesc for Lake service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -203,6 +241,11 @@ var Lake_ServiceDesc = grpc.ServiceDesc{
 		{
 			StreamName:    "Present",
 			Handler:       _Lake_Present_Handler,
+			ServerStreams: true,
+		},
+		{
+			StreamName:    "Texts",
+			Handler:       _Lake_Texts_Handler,
 			ServerStreams: true,
 		},
 	},
