@@ -119,6 +119,7 @@ type selection struct {
 	details     record.Details   // of the event that is being converted
 
 	isSearchable bool // the journal was seen to be open
+	lacksLabels  bool // the last sequence mark has said so
 }
 
 func (s Source) selection(ctx context.Context, v Viewer, req *feedpb.FollowRequest) (*selection, error) {
@@ -224,6 +225,9 @@ func (s *selection) transaction(ctx context.Context, rs []*record.Record) (*feed
 	for _, r := range rs {
 		s.units.learn(r)
 		s.learnNumber(r)
+	}
+	if err := s.learnCoverage(ctx, rs); err != nil {
+		return nil, err
 	}
 	if s.sight.learn(rs); s.units.foreign != nil {
 		t.Sequence = s.units.foreign.learn(rs)

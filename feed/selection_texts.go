@@ -9,6 +9,9 @@ import (
 	"slices"
 	"unsafe"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/recorder/catalog"
 )
@@ -48,16 +51,40 @@ func (s *selection) findTexts(ctx context.Context) error {
 	if err != nil || !areSplit {
 		return err
 	}
+	_, mayLackTexts, err := s.units.findLabel(ctx, catalog.Label{Kind: catalog.AccountID, Claim: catalog.AreTooMany})
+	if err != nil {
+		return err
+	}
+	if mayLackTexts && s.texts.ids == nil {
+		return status.Error(codes.FailedPrecondition, "accounts: some events have only an account's text, and the engine gives more texts than are kept: "+
+			"give the texts of these accounts too, in accountTexts")
+	}
 	for _, account := range slices.Collect(maps.Keys(s.accounts)) {
-		text, err := s.units.findTwin(ctx, catalog.Label{Kind: catalog.AccountID, Claim: catalog.HasText, ID: account})
+		texts, err := s.units.findTexts(ctx, catalog.AccountID, account)
 		if err != nil {
 			return err
 		}
-		if record.IsHash(text.number) {
-			s.accounts[text.number] = true
+		for _, text := range texts {
+			if record.IsHash(text.number) {
+				s.accounts[text.number] = true
+			}
 		}
 	}
 	return nil
+}
+
+// learnCoverage looks for twins and owners again once the writer has read the events of v0.8.
+func (s *selection) learnCoverage(ctx context.Context, rs []*record.Record) error {
+	if len(rs) == 0 || !rs[len(rs)-1].IsSequenceMark() {
+		return nil
+	}
+	lacked := s.lacksLabels
+	s.lacksLabels = !catalog.CoverageOf(rs[len(rs)-1]).IsComplete
+	if !lacked || s.lacksLabels {
+		return nil
+	}
+	clear(s.sight.since)
+	return s.addTwins(ctx)
 }
 
 // findNumbers lets the numbers pass that the catalog has for the filter's texts.
@@ -94,23 +121,47 @@ func (s *sight) accountOrText(ctx context.Context, id uint64, isText bool) (bool
 	return s.account(ctx, number)
 }
 
-// lookUp returns the position from which the viewer sees an account. A text that nobody has opened has the owner of its number.
+// lookUp returns the position from which the viewer sees an account. One that nobody has opened has the owner of its twin.
 func (s *sight) lookUp(ctx context.Context, account uint64) (since uint64, err error) {
-	since, err = s.lookUpOpening(ctx, account)
-	if err != nil || since != never || !record.IsHash(account) {
+	since, isOpened, err := s.lookUpOpening(ctx, account)
+	if err != nil || isOpened {
 		return since, err
 	}
-	numbered, err := s.findTwin(ctx, labelOfAccount(account))
-	if err != nil || numbered.number == 0 {
+	twins, err := s.twinsOfAccount(ctx, account)
+	if err != nil {
 		return never, err
 	}
-	asking, cancel := context.WithTimeout(ctx, answerWait)
-	defer cancel()
-	opening, err := catalog.Opening(asking, s.Storage, account)
-	if err != nil || opening != nil {
-		return never, err
+	var openings []uint64
+	for _, other := range twins {
+		since, isOpened, err := s.lookUpOpening(ctx, other)
+		if err != nil {
+			return never, err
+		}
+		if isOpened {
+			openings = append(openings, since)
+		}
 	}
-	return s.lookUpOpening(ctx, numbered.number)
+	if len(openings) != 1 { // an owner is not guessed
+		return never, nil
+	}
+	return openings[0], nil
+}
+
+// twinsOfAccount returns the number of a text, or the texts of a number. A text that spells a number is another account.
+func (s Source) twinsOfAccount(ctx context.Context, account uint64) (all []uint64, _ error) {
+	if record.IsHash(account) {
+		numbered, err := s.findNumber(ctx, catalog.AccountID, account)
+		if err != nil || numbered.number != 0 {
+			return []uint64{numbered.number}, err
+		}
+	}
+	texts, err := s.findTexts(ctx, catalog.AccountID, account)
+	for _, text := range texts {
+		if record.IsHash(text.number) {
+			all = append(all, text.number)
+		}
+	}
+	return all, err
 }
 
 // learnNumber is findNumbers for a label that passes.

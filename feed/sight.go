@@ -127,7 +127,7 @@ func (s *sight) account(ctx context.Context, account uint64) (own bool, err erro
 	return since <= s.at, nil
 }
 
-func (s *sight) lookUpOpening(ctx context.Context, account uint64) (since uint64, err error) {
+func (s *sight) lookUpOpening(ctx context.Context, account uint64) (since uint64, isOpened bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
 	found, opened := false, false
@@ -139,39 +139,39 @@ func (s *sight) lookUpOpening(ctx context.Context, account uint64) (since uint64
 		return opened, err
 	})
 	if opened {
-		return since, nil
+		return since, true, nil
 	}
 	if found || errors.Is(err, rpcerr.ErrTrimmed) {
 		switch foreign, err := s.isForeign(ctx); {
 		case err != nil:
-			return never, err
+			return never, false, err
 		case foreign:
 			return s.fromCatalog(ctx, account)
 		}
 	}
 	switch {
 	case !errors.Is(err, rpcerr.ErrTrimmed):
-		return never, err
+		return never, false, err
 	case s.Exchange == nil:
-		return never, status.Error(codes.FailedPrecondition, "the owners of some accounts were trimmed from the shards: follow through a gateway of the exchange")
+		return never, false, status.Error(codes.FailedPrecondition, "the owners of some accounts were trimmed from the shards: follow through a gateway of the exchange")
 	}
 	if own, err := s.Exchange.Owns(ctx, s.Participant, account); !own {
-		return never, err
+		return never, true, err // the exchange records only accounts that it has opened
 	}
-	return 0, nil
+	return 0, true, nil
 }
 
 // fromCatalog is lookUpOpening for a foreign engine. Its account may have had a deposit first, or its opening may be trimmed.
-func (s *sight) fromCatalog(ctx context.Context, account uint64) (since uint64, err error) {
+func (s *sight) fromCatalog(ctx context.Context, account uint64) (since uint64, isOpened bool, err error) {
 	r, err := catalog.Opening(ctx, s.Storage, account)
 	if r == nil || err != nil {
-		return never, err
+		return never, false, err
 	}
 	switch _, owner, _ := catalog.OwnerOf(r); {
 	case owner.String() != s.Participant:
-		return never, nil
+		return never, true, nil
 	case r.IsNote(): // the opening precedes all that can be followed
-		return 0, nil
+		return 0, true, nil
 	}
-	return r.GlobalSeq, nil
+	return r.GlobalSeq, true, nil
 }

@@ -25,7 +25,7 @@ type doubt uint8
 const (
 	noDoubt        doubt = iota
 	labelsUnread         // see catalog.Coverage
-	labelsTooMany        // see catalog.AreTooMany
+	labelsTooMany        // see catalog.AreTooMany and twinOfNumber
 	severalNumbers       // see catalog.HasSeveral
 )
 
@@ -35,17 +35,35 @@ func (s Source) findLabel(ctx context.Context, l catalog.Label) (number uint64, 
 	return catalog.FindLabel(ctx, s.shelf(), l)
 }
 
-// findTwin reads a label with the claim HasNumber or HasText.
-func (s Source) findTwin(ctx context.Context, l catalog.Label) (twin, error) {
-	number, isStated, err := s.findLabel(ctx, l)
+// findNumber returns the twin of a text.
+func (s Source) findNumber(ctx context.Context, kind catalog.IDKind, text uint64) (twin, error) {
+	number, isStated, err := s.findLabel(ctx, catalog.Label{Kind: kind, Claim: catalog.HasNumber, ID: text})
 	if err != nil || !isStated {
 		return twin{}, err
 	}
-	text := l.ID
-	if l.Claim == catalog.HasText {
-		text = number
+	return s.unlessSeveral(ctx, kind, text, number)
+}
+
+// findTexts returns a twin for each text that the catalog has for a number.
+func (s Source) findTexts(ctx context.Context, kind catalog.IDKind, number uint64) (all []twin, _ error) {
+	var last uint64
+	for range catalog.TextsMax {
+		text, isStated, err := s.findLabel(ctx, catalog.TextAfter(kind, number, last))
+		if err != nil || !isStated {
+			return all, err
+		}
+		found, err := s.unlessSeveral(ctx, kind, text, text)
+		if err != nil {
+			return nil, err
+		}
+		all, last = append(all, found), text
 	}
-	_, hasSeveral, err := s.findLabel(ctx, catalog.Label{Kind: l.Kind, Claim: catalog.HasSeveral, ID: text})
+	return all, nil
+}
+
+// unlessSeveral returns a twin, or the doubt if its text has several numbers.
+func (s Source) unlessSeveral(ctx context.Context, kind catalog.IDKind, text, number uint64) (twin, error) {
+	_, hasSeveral, err := s.findLabel(ctx, catalog.Label{Kind: kind, Claim: catalog.HasSeveral, ID: text})
 	if err != nil || hasSeveral {
 		return twin{doubt: severalNumbers}, err
 	}
@@ -85,26 +103,57 @@ func (l *looking) twinOf(ctx context.Context, id catalog.ID) (twin, error) {
 	case err != nil, !isComplete:
 		return twin{doubt: labelsUnread}, err
 	case id.IsAlone():
-		return l.labelledTwin(ctx, catalog.AreGiven, catalog.Label{Kind: id.Kind, Claim: catalog.HasNumber, ID: id.Text})
+		return l.twinOfText(ctx, id.Kind, id.Text)
 	}
-	return l.labelledTwin(ctx, catalog.AreSplit, catalog.Label{Kind: id.Kind, Claim: catalog.HasText, ID: id.Number})
+	return l.twinOfNumber(ctx, id.Kind, id.Number)
 }
 
-// labelledTwin is findTwin for a label that exists only together with a claim about its kind.
-func (l *looking) labelledTwin(ctx context.Context, needed catalog.Claim, label catalog.Label) (twin, error) {
-	mayExist, err := l.claims(ctx, label.Kind, needed)
+func (l *looking) twinOfText(ctx context.Context, kind catalog.IDKind, text uint64) (twin, error) {
+	mayExist, err := l.claims(ctx, kind, catalog.AreGiven)
 	if err != nil || !mayExist {
 		return twin{}, err
 	}
-	found, err := l.findTwin(ctx, label)
-	if err != nil || found != (twin{}) {
-		return found, err
+	found, err := l.findNumber(ctx, kind, text)
+	switch {
+	case err != nil:
+		return twin{}, err
+	case found == twin{}:
+		return l.absentTwin(ctx, kind)
+	case found.number == 0, kind != catalog.AccountID: // other numbers may recur in each instrument
+		return found, nil
 	}
-	mayBeLost, err := l.claims(ctx, label.Kind, catalog.AreTooMany)
-	if mayBeLost {
-		found.doubt = labelsTooMany
+	back, err := l.twinOfNumber(ctx, kind, found.number)
+	if back.number != 0 { // the account may have further texts
+		found.doubt = back.doubt
 	}
 	return found, err
+}
+
+// twinOfNumber returns the number's first text. A lookup searches only one twin, so it is in doubt if there are more.
+func (l *looking) twinOfNumber(ctx context.Context, kind catalog.IDKind, number uint64) (twin, error) {
+	mayExist, err := l.claims(ctx, kind, catalog.AreSplit)
+	if err != nil || !mayExist {
+		return twin{}, err
+	}
+	texts, err := l.findTexts(ctx, kind, number)
+	switch {
+	case err != nil:
+		return twin{}, err
+	case len(texts) == 0:
+		return l.absentTwin(ctx, kind)
+	case len(texts) > 1:
+		return twin{texts[0].number, labelsTooMany}, nil
+	}
+	return texts[0], nil
+}
+
+// absentTwin returns what the lack of a label means.
+func (l *looking) absentTwin(ctx context.Context, kind catalog.IDKind) (twin, error) {
+	mayBeLost, err := l.claims(ctx, kind, catalog.AreTooMany)
+	if mayBeLost {
+		return twin{doubt: labelsTooMany}, err
+	}
+	return twin{}, err
 }
 
 // labels is what the catalog of one history has shown.

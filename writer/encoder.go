@@ -85,7 +85,7 @@ func (e *Encoder) begin(upcoming []record.Record, n int) {
 		upcoming = make([]record.Record, n+1)
 	}
 	e.slots, e.staged, e.planned, e.turn, e.fault = upcoming, e.staged[:0], n, e.turn+1, nil
-	e.ended, e.inAccounts, e.labelling.alone = 0, false, 0
+	e.ended, e.inAccounts, e.labelling.forms = 0, false, catalog.Forms{}
 	if e.labelling.values != nil || e.labelling.resolved != nil {
 		e.labelling = labelling{}
 	}

@@ -156,6 +156,7 @@ func (e *Encoder) clientID(number uint64, text string) uint64 {
 	if e.hasLabels(catalog.ClientOrderID) {
 		e.numberOfText(catalog.ClientOrderID, text) // it may refuse
 	}
+	e.labelling.forms.Alone.Add(catalog.ClientOrderID)
 	return derived
 }
 

@@ -31,7 +31,7 @@ type labelling struct {
 	values map[uint64]record.Symbol // the same, by key
 	counts labelCounts              // of added
 
-	alone    catalog.Kinds     // see catalog.Coverage
+	forms    catalog.Forms
 	resolved map[uint64]uint64 // in a repeated transaction, the numbers that accounts have got, by record.TextID
 }
 
@@ -95,6 +95,7 @@ func (e *Encoder) idOf(kind catalog.IDKind, number uint64, text string) uint64 {
 
 // noteID adds the labels that a stored id needs. The order of the ids does not matter.
 func (e *Encoder) noteID(id catalog.ID) {
+	e.labelling.forms.Add(id)
 	if id.IsAlone() {
 		e.noteAlone(id)
 		return
@@ -111,39 +112,57 @@ func (e *Encoder) noteID(id catalog.ID) {
 		e.addLabel(catalog.Label{Kind: id.Kind, Claim: catalog.AreGiven}, 0)
 		e.addLabel(catalog.Label{Kind: id.Kind, Claim: catalog.HasNumber, ID: id.Text}, id.Number)
 	}
-	if e.nextCoverage().Alone.Has(id.Kind) {
+	wasOpenedByText := id.Kind == catalog.AccountID && e.isOpenedByText(id.Text) // up to v0.8, an opening has lost its text
+	if wasOpenedByText || e.nextCoverage().Alone.Has(id.Kind) {
 		e.noteSplit(id)
 	}
 }
 
 func (e *Encoder) noteAlone(id catalog.ID) {
-	e.labelling.alone.Add(id.Kind)
-	if !e.hasLabels(id.Kind) || !e.labelling.alone.Has(id.Kind) {
+	if !e.hasLabels(id.Kind) {
 		return
 	}
 	number, isKnown := e.findLabel(catalog.Label{Kind: id.Kind, Claim: catalog.HasNumber, ID: id.Text})
 	if isKnown {
 		e.noteSplit(catalog.ID{Kind: id.Kind, Number: number, Text: id.Text})
-	} else if e.claims(id.Kind, catalog.AreTooMany, 0) {
+	} else if e.claims(id.Kind, catalog.AreTooMany, 0) && findsEvents(id.Kind) {
 		e.addLabel(catalog.Label{Kind: id.Kind, Claim: catalog.AreSplit}, 0)
 	}
 }
 
+// findsEvents reports whether the feed or a lookup searches by an id of a kind alone.
+func findsEvents(kind catalog.IDKind) bool {
+	return kind != catalog.ClientOrderID && kind != catalog.ReferenceID
+}
+
 // noteSplit lets a number find the events that have only its text.
 func (e *Encoder) noteSplit(id catalog.ID) {
-	e.addLabel(catalog.Label{Kind: id.Kind, Claim: catalog.AreSplit}, 0)
-	switch {
-	case e.claims(id.Kind, catalog.HasText, id.Number):
-	case e.isFullOfLabels(id.Kind):
-		e.addLabel(catalog.Label{Kind: id.Kind, Claim: catalog.AreTooMany}, 0)
-	default:
-		e.addLabel(catalog.Label{Kind: id.Kind, Claim: catalog.HasText, ID: id.Number}, id.Text)
+	if !findsEvents(id.Kind) {
+		return
 	}
+	e.addLabel(catalog.Label{Kind: id.Kind, Claim: catalog.AreSplit}, 0)
+	var last uint64
+	for range catalog.TextsMax {
+		next := catalog.TextAfter(id.Kind, id.Number, last)
+		text, isStated := e.findLabel(next)
+		if isStated && text == id.Text {
+			return
+		}
+		if !isStated && !e.isFullOfLabels(id.Kind) {
+			e.addLabel(next, id.Text)
+			return
+		}
+		if !isStated {
+			break
+		}
+		last = text
+	}
+	e.addLabel(catalog.Label{Kind: id.Kind, Claim: catalog.AreTooMany}, 0)
 }
 
 // nextCoverage returns the coverage after the staged transaction.
 func (e *Encoder) nextCoverage() catalog.Coverage {
-	return catalog.Coverage{IsComplete: e.coverage.IsComplete, Alone: e.coverage.Alone | e.labelling.alone}
+	return catalog.Coverage{IsComplete: e.coverage.IsComplete, Forms: e.coverage.With(e.labelling.forms)}
 }
 
 func (e *Encoder) isOpenedByText(derived uint64) bool {
@@ -155,7 +174,7 @@ func (e *Encoder) isOpenedByText(derived uint64) bool {
 func (e *Encoder) numberOfText(kind catalog.IDKind, text string) uint64 {
 	derived := record.TextID(text)
 	if !e.hasLabels(kind) {
-		e.labelling.alone.Add(kind)
+		e.labelling.forms.Alone.Add(kind)
 		return derived
 	}
 	number, isKnown := e.findLabel(catalog.Label{Kind: kind, Claim: catalog.HasNumber, ID: derived})
@@ -167,8 +186,8 @@ func (e *Encoder) numberOfText(kind catalog.IDKind, text string) uint64 {
 		e.labelling.resolved[derived] = number
 		return number
 	case e.repeats:
-	case isKnown && kind == catalog.AccountID && e.isOpenedByText(derived): // v0.8 took its number too, which has no owner
-		e.noteAlone(catalog.ID{Kind: kind, Number: derived, Text: derived})
+	case isKnown && kind == catalog.AccountID && e.isOpenedByText(derived): // v0.8 took its number too
+		e.noteID(catalog.ID{Kind: kind, Number: derived, Text: derived})
 	case isKnown && e.claims(kind, catalog.HasSeveral, derived):
 		e.refuse("the %s %.40q has been given with several numbers: give its number too", name, strings.Clone(text))
 	case isKnown && kind == catalog.AccountID:
@@ -178,7 +197,7 @@ func (e *Encoder) numberOfText(kind catalog.IDKind, text string) uint64 {
 	case e.claims(kind, catalog.AreTooMany, 0):
 		e.refuse("the %s %.40q may have been given with a number, as so many have that they are not kept: give its number too", name, strings.Clone(text))
 	default:
-		e.labelling.alone.Add(kind)
+		e.labelling.forms.Alone.Add(kind)
 	}
 	return derived
 }

@@ -3,14 +3,17 @@
 package writer
 
 // Writers up to v0.8 kept no labels. This file learns them from the stored events, once, while the engine publishes.
+// The lake's server has the ids of those that were trimmed.
 
 import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"time"
 
+	"github.com/countinghouse/countinghouse/feed"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/recorder/catalog"
 	"github.com/countinghouse/countinghouse/recorder/history"
@@ -19,24 +22,30 @@ import (
 const (
 	// labelStep is the most ids that are noted while Publish waits.
 	labelStep = 1 << 10
-	// labelRetry is the pause after a failed read.
-	labelRetry = 5 * time.Second
+	// The pause after a failed read doubles. The first is short, because up starts the lake's server after the writer.
+	labelRetryMin, labelRetryMax = 250 * time.Millisecond, time.Minute
+	// labelWarnAfter is the pause from which on a failure is logged.
+	labelWarnAfter = 4 * time.Second
 )
 
 // labelScan reads the events that an earlier writer has stored.
 type labelScan struct {
-	writer       *Writer
-	through, end uint64           // global sequence numbers
-	pending      catalog.IDReader // has the ids up to through that are not noted yet
+	writer     *Writer
+	lakeServer string           // as feed.DialLake takes it
+	pending    catalog.IDReader // has the ids up to through that are not noted yet
+
+	// These are global sequence numbers.
+	through, end         uint64 // in the shards
+	lakeThrough, lakeEnd uint64
 }
 
 // learnLabels returns when the catalog has the labels of all events up to end, or the writer has stopped.
-func (w *Writer) learnLabels(end uint64) {
+func (w *Writer) learnLabels(end uint64, lakeServer string) {
 	ctx, cancel := w.untilStopped()
 	defer cancel()
 	w.log.Info("reading the stored events for ids with a number and a text: until that is done, a lookup by a text may be refused", "records", end)
-	scan := labelScan{writer: w, end: end}
-	for {
+	scan := labelScan{writer: w, lakeServer: lakeServer, end: end}
+	for pause := labelRetryMin; ; pause = min(2*pause, labelRetryMax) {
 		err := scan.finish(ctx)
 		if err == nil {
 			w.log.Info("all stored ids with a number and a text are known")
@@ -45,8 +54,10 @@ func (w *Writer) learnLabels(end uint64) {
 		if w.Err() != nil {
 			return
 		}
-		w.log.Warn("the stored events cannot be read for their ids now", "after", scan.through, "error", err)
-		sleep.For(ctx, labelRetry)
+		if pause >= labelWarnAfter {
+			w.log.Warn("the stored events cannot be read for their ids now", "error", err)
+		}
+		sleep.For(ctx, pause)
 	}
 }
 
@@ -58,11 +69,33 @@ func (s *labelScan) finish(ctx context.Context) error {
 	if err := s.notePending(); err != nil {
 		return err
 	}
+	if err := s.readLake(ctx); err != nil {
+		return fmt.Errorf("the trimmed records: %w", err)
+	}
 	return s.writer.completeLabels()
+}
+
+func (s *labelScan) readLake(ctx context.Context) error {
+	if s.lakeThrough >= s.lakeEnd {
+		return nil
+	}
+	lake, err := feed.DialLake(s.lakeServer, s.writer.shards, s.writer.tls)
+	if err != nil {
+		return err
+	}
+	defer lake.Close()
+	source := feed.Source{Storage: s.writer.recorder.Client(), Lake: lake}
+	return source.IDsInLake(ctx, s.lakeThrough, s.lakeEnd, func(ids []catalog.ID, through uint64) error {
+		s.pending.IDs, s.lakeThrough = append(s.pending.IDs, ids...), through
+		return s.notePending()
+	})
 }
 
 // read returns nil once it has reached the end.
 func (s *labelScan) read(ctx context.Context) error {
+	if s.through >= s.end {
+		return nil
+	}
 	if err := s.writer.WaitDurable(ctx); err != nil {
 		return err
 	}
@@ -76,7 +109,9 @@ func (s *labelScan) read(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.through = max(s.through, oldest)
+	if oldest > s.through {
+		s.through, s.lakeEnd = oldest, min(oldest, s.end)
+	}
 	pacer := sleep.NewPacer(ctx)
 	_, err = source.Follow(s.through).Read(ctx, func(t history.Transactions) error {
 		pacer.Pause()

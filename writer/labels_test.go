@@ -4,19 +4,31 @@ package writer_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
+	"net"
+	"net/http/httptest"
+	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	. "github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/feed"
+	"github.com/countinghouse/countinghouse/feed/lakepb"
+	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/recorder/catalog"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/writer"
 )
 
@@ -35,6 +47,8 @@ func publishAsV08(t *testing.T, w *Writer, entries ...Entry) {
 				stager.Order((*writer.Order[Decimal])(&v), record.TypeOrderInsert)
 			case Cancel:
 				stager.Cancel((*writer.Cancel[Decimal])(&v))
+			case Account:
+				stager.Account((*writer.Account)(&v))
 			case Deposit:
 				stager.Transfer((*writer.Transfer[Decimal])(&v), record.AssetDeposit)
 			}
@@ -185,4 +199,125 @@ func TestTheNextWriterKnowsThatATextCameAlone(t *testing.T) {
 	w = openWriter(t, o)
 	noError(t, w.Publish(2, Deposit{Account: 7, AccountText: "alice", Amount: one}))
 	expectAnswers(t, typesFollowed(t, w, FollowOptions{Accounts: []uint64{7}}), "trade deposit")
+}
+
+func TestANumberFindsEachOfItsTexts(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	w, one := openWriter(t, writerOptions(t, startNode(t, t.TempDir()).MapPath)), dec("1")
+	noError(t, w.Publish(1, Deposit{AccountText: "alice", Amount: one}, Trade{Instrument: "ABC", ID: 1, Price: one, Volume: 1, TakerAccountText: "alicia"}))
+	noError(t, w.Publish(2, Deposit{Account: 7, AccountText: "alice", Amount: one}, Withdrawal{Account: 7, AccountText: "alicia", Amount: one}))
+	const hers = "deposit trade deposit withdrawal"
+	noError(t, w.WaitDurable(t.Context()))
+	l := lookupsOf(t, w)
+	expectAnswers(t,
+		typesFollowed(t, w, FollowOptions{Accounts: []uint64{7}}), hers,
+		typesFollowed(t, w, FollowOptions{Accounts: []uint64{TextID("alice")}}), hers,
+		answerOf(t, l.Fills, Lookup{ID: 7}), "omission",
+		answerOf(t, l.Fills, Lookup{Text: "alice"}), codes.FailedPrecondition.String(),
+	)
+
+	for n := range catalog.TextsMax {
+		noError(t, w.Publish(w.Sequence()+1, Deposit{Account: 7, AccountText: fmt.Sprint("name ", n), Amount: one}))
+	}
+	noError(t, w.WaitDurable(t.Context()))
+	err := feed.Source{Storage: writer.Inside(w).Recorder().Client()}.Read(t.Context(), &feedpb.FollowRequest{Accounts: []uint64{7}}, func(tx *feedpb.Transaction) error {
+		if len(tx.Events) > 0 {
+			return io.EOF
+		}
+		return nil
+	})
+	if status.Code(err) != codes.FailedPrecondition {
+		t.Errorf("the feed of a number with too many texts: %v", err)
+	}
+}
+
+func TestAnAccountThatV08OpenedByItsTextHasOneOwner(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	o, one := writerOptions(t, startNode(t, t.TempDir()).MapPath), dec("1")
+	w := openWriter(t, o)
+	publishAsV08(t, w, Account{ID: TextID("alice"), Participant: "desk"}, Account{ID: TextID("bob"), Participant: "desk"}, Account{ID: 8, Participant: "rival"})
+	writer.Inside(w).ForgetOwners() // v0.8 did not refuse the numbers
+	publishAsV08(t, w,
+		Deposit{Account: 7, AccountText: "alice", Amount: one},
+		Trade{Instrument: "ABC", ID: 1, Price: one, Volume: 1, TakerAccount: 7},
+		Order{Instrument: "ABC", ID: 2, Account: 8, AccountText: "bob", Side: Buy},
+	)
+	w = reopenWithAllLabels(t, w, o)
+	for _, c := range []struct{ participant, filter, want string }{
+		{"desk", "", "deposit trade"}, {"desk", "&accounts=7", "deposit trade"}, {"desk", "&accountTexts=alice", "deposit trade"}, {"rival", "", "order"},
+	} {
+		server := httptest.NewServer(feed.NewServer(feed.Source{Storage: writer.Inside(w).Recorder().Client()}, func(context.Context) (feed.Viewer, error) {
+			return feed.Viewer{Participant: c.participant}, nil
+		}))
+		t.Cleanup(server.Close)
+		answer, err := server.Client().Get(server.URL + "?untilNow=true&corrections=true&types=deposit,trade,order" + c.filter)
+		noError(t, err)
+		text, err := io.ReadAll(answer.Body)
+		noError(t, errors.Join(err, answer.Body.Close()))
+		var got []string
+		for _, match := range regexp.MustCompile(`"type": ?"(\w+)"`).FindAllSubmatch(text, -1) {
+			got = append(got, string(match[1]))
+		}
+		if strings.Join(got, " ") != c.want {
+			t.Errorf("%+v: got %s", c, text)
+		}
+	}
+}
+
+// lakeOfTexts has one trade with a number and a text. It fails until it is up. The lake's module tests the real one.
+type lakeOfTexts struct {
+	lakepb.UnimplementedLakeServer
+	isUp, wasAsked atomic.Bool
+}
+
+func (l *lakeOfTexts) Texts(req *lakepb.TextsRequest, to grpc.ServerStreamingServer[lakepb.TextsPart]) error {
+	defer l.wasAsked.Store(true)
+	if !l.isUp.Load() {
+		return status.Error(codes.Unavailable, "not yet")
+	}
+	return to.Send(&lakepb.TextsPart{Kinds: []byte{byte(catalog.TradeID)}, Numbers: []uint64{1}, Texts: []uint64{TextID("t")}, Through: req.Through})
+}
+
+func TestAWriterLearnsTrimmedLabelsFromTheLake(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	o, one := writerOptions(t, startNode(t, t.TempDir()).MapPath), dec("1")
+	w := openWriter(t, o)
+	publishAsV08(t, w, Trade{Instrument: "ABC", ID: 1, IDText: "t", Price: one, Volume: 1})
+	noError(t, w.Close())
+	shards, err := client.LoadMap(o.Shards)
+	noError(t, err)
+	storage, err := client.New(shards, client.Options{})
+	noError(t, err)
+	defer storage.Close()
+	journal, err := storage.Journal(t.Context())
+	noError(t, err)
+	_, err = storage.TrimJournal(t.Context(), &storagepb.JournalTrimRequest{Through: journal.End})
+	noError(t, err)
+	shard := storage.ShardOf("ABC").Name
+	held, err := storage.Instruments(t.Context(), shard, client.Replica{})
+	noError(t, err)
+	for _, st := range held.Instruments {
+		if st.Instrument == "ABC" {
+			noError(t, storage.Trim(t.Context(), shard, []*storagepb.StreamTrim{{Instrument: "ABC", ThroughSeq: st.LastSeq, Chain: st.Chain, Where: "s3://lake"}}))
+		}
+	}
+
+	lake, server := new(lakeOfTexts), grpc.NewServer()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	noError(t, err)
+	lakepb.RegisterLakeServer(server, lake)
+	go server.Serve(l)
+	defer server.Stop()
+	o.Exporter = l.Addr().String()
+	w = openWriter(t, o)
+	wait.Limit(time.Minute).Until(t, "the writer has asked the lake", lake.wasAsked.Load)
+	if writer.Inside(w).Coverage().IsComplete {
+		t.Error("the labels count as complete without those of the lake")
+	}
+	lake.isUp.Store(true)
+	wait.Limit(time.Minute).Until(t, "the writer has read the lake", func() bool { return writer.Inside(w).Coverage().IsComplete })
+	wantError(t, w.Publish(2, Bust{Instrument: "ABC", IDText: "t", Price: one, Volume: 1}), ErrInvalid, "number 1")
 }

@@ -37,7 +37,9 @@ type Options struct {
 	Shards   string
 	TLSDir   string
 	Exporter string
-	Displace bool
+	// LakeServer, which only a sidecar has, is asked for trimmed records in place of the Exporter.
+	LakeServer string
+	Displace   bool
 
 	Engine, FormerEngine  string
 	SkipFaultyInstruments bool
@@ -72,7 +74,7 @@ func Open(ctx context.Context, o Options) (*Writer, error) {
 		return nil, errors.Join(fmt.Errorf("open a writer: %w", err), w.release())
 	}
 	if end := w.outbox.Published(); !w.coverage.IsComplete {
-		w.keeping.Go(func() { w.learnLabels(end) })
+		w.keeping.Go(func() { w.learnLabels(end, cmp.Or(o.LakeServer, o.Exporter)) })
 	}
 	w.keeping.Go(w.keep)
 	w.keeping.Go(w.relist)
@@ -142,7 +144,7 @@ func (w *Writer) openRecorder(ctx context.Context, o *Options) (lakehead.Head, e
 		return lake, err
 	}
 	config.MayRecord = func(ctx context.Context, c *client.Client) error { return w.askEngineName(ctx, c, o) }
-	w.lease = config.Lease
+	w.lease, w.tls = config.Lease, config.Client.TLS
 	w.recorder, err = recorder.OpenForeign(ctx, config, func(first *record.AccountOpened) error { return w.adoptMoney(o, first) })
 	return lake, err
 }

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/recorder/lease"
@@ -45,7 +46,8 @@ type Writer struct {
 	outbox   *outbox.Writer
 	embedded *engine.Embedded // nil with Options.Shards
 	shards   string
-	lease    *lease.Lease // nil for a lone writer
+	lease    *lease.Lease     // nil for a lone writer
+	tls      *identity.Source // nil without TLS
 
 	mu sync.Mutex // never held while waiting for storage
 	Encoder
@@ -234,7 +236,7 @@ func (w *Writer) commit(sequence uint64, at int64, marked bool) error {
 		w.unmarked = 0
 		w.lastMark = *r // once it is committed, its slot may be recycled
 	}
-	w.coverage.Alone |= w.labelling.alone
+	w.coverage = w.nextCoverage()
 	w.outbox.Commit()
 	return nil
 }

@@ -9,34 +9,57 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Kinds is a set of the kinds of ids by which events are found.
+// Kinds is a set of kinds of ids.
 type Kinds uint8
 
-// foundKinds has the kinds in the order of their bits.
-const foundKinds = string(AccountID) + string(OrderID) + string(TradeID)
+// allKinds has the kinds in the order of their bits.
+const allKinds = string(AccountID) + string(OrderID) + string(TradeID) + string(ClientOrderID) + string(ReferenceID)
 
-// Add adds a kind, unless nothing is found by it.
+// Add adds a kind.
 func (k *Kinds) Add(kind IDKind) { *k |= bitOf(kind) }
 
 // Has reports whether the set has a kind.
 func (k Kinds) Has(kind IDKind) bool { return k&bitOf(kind) != 0 }
 
 func bitOf(kind IDKind) Kinds {
-	at := strings.IndexByte(foundKinds, byte(kind))
+	at := strings.IndexByte(allKinds, byte(kind))
 	if at < 0 {
 		return 0
 	}
 	return 1 << at
 }
 
-// Coverage is what a sequence mark says about the events before it.
-type Coverage struct {
-	IsComplete bool  // the catalog has their labels, apart from those that were trimmed before a writer read them
-	Alone      Kinds // some id of these kinds is stored with only a text
+// Forms says in which ways the texts of ids were given.
+type Forms struct {
+	Alone    Kinds // some id of these kinds is stored with only a text
+	Numbered Kinds // some id of these kinds is stored with a number and a text
 }
 
-// completeMark is followed by the letters of Coverage.Alone. The lake restores only a valid symbol.
-const completeMark = "labels-"
+// Add adds the form of an id that has a text.
+func (f *Forms) Add(id ID) {
+	if id.IsAlone() {
+		f.Alone.Add(id.Kind)
+	} else {
+		f.Numbered.Add(id.Kind)
+	}
+}
+
+// With returns the forms of both.
+func (f Forms) With(other Forms) Forms {
+	return Forms{f.Alone | other.Alone, f.Numbered | other.Numbered}
+}
+
+// Coverage is what a sequence mark says about the events before it.
+type Coverage struct {
+	IsComplete bool // the catalog has their labels, and Forms has all their forms
+	Forms
+}
+
+// completeMark is followed by the letters of Forms.Alone, and those of Forms.Numbered in upper case. The lake restores only a
+// valid symbol.
+const completeMark = "ids-"
+
+func upper(kind byte) byte { return kind - 'a' + 'A' }
 
 // Symbol returns the field Participant of a mark.
 func (c Coverage) Symbol() (s record.Symbol) {
@@ -44,9 +67,12 @@ func (c Coverage) Symbol() (s record.Symbol) {
 		return s
 	}
 	text := append(s[:0], completeMark...)
-	for _, kind := range []byte(foundKinds) {
+	for _, kind := range []byte(allKinds) {
 		if c.Alone.Has(IDKind(kind)) {
 			text = append(text, kind)
+		}
+		if c.Numbered.Has(IDKind(kind)) {
+			text = append(text, upper(kind))
 		}
 	}
 	return s
@@ -59,8 +85,13 @@ func CoverageOf(mark *record.Record) (c Coverage) {
 		return c
 	}
 	c.IsComplete = true
-	for _, kind := range []byte(letters) {
-		c.Alone.Add(IDKind(kind))
+	for _, kind := range []byte(allKinds) {
+		if strings.IndexByte(letters, kind) >= 0 {
+			c.Alone.Add(IDKind(kind))
+		}
+		if strings.IndexByte(letters, upper(kind)) >= 0 {
+			c.Numbered.Add(IDKind(kind))
+		}
 	}
 	return c
 }

@@ -64,12 +64,14 @@ func (p *IDReader) add(kind IDKind, number uint64, topic record.Topic) {
 	}
 }
 
-// addClient leaves out a text alone, whose number is no record.TextID.
+// addClient gives a text alone its record.TextID, in place of the number that is stored for it.
 func (p *IDReader) addClient(number uint64, text string) {
 	if text == "" {
 		return
 	}
-	if derived, _ := clientid.Of(text); number != derived {
-		p.IDs = append(p.IDs, ID{ClientOrderID, number, record.TextID(text)})
+	id := ID{ClientOrderID, number, record.TextID(text)}
+	if derived, _ := clientid.Of(text); number == derived {
+		id.Number = id.Text
 	}
+	p.IDs = append(p.IDs, id)
 }

@@ -6,6 +6,7 @@ package catalog
 import (
 	"context"
 	"encoding/binary"
+	"math/bits"
 	"strconv"
 
 	"github.com/countinghouse/countinghouse/record"
@@ -26,14 +27,15 @@ const (
 // Claim says what a label states. Its letters are part of the format.
 type Claim byte
 
-// The claims. The first three are about one id, and the others about all ids of a kind.
+// The claims. The first four are about one id, and the others about all ids of a kind.
 const (
-	HasNumber  Claim = 'n' // the first number that was given beside the text
-	HasSeveral Claim = 's' // another number was given beside it later
-	HasText    Claim = 't' // with AreSplit, the first text that was given beside the number
-	AreGiven   Claim = 'g' // some text has a number
-	AreSplit   Claim = 'p' // some text may be stored both alone and beside a number
-	AreTooMany Claim = 'm' // further texts have numbers, which the catalog lacks
+	HasNumber   Claim = 'n' // the first number that was given beside the text
+	HasSeveral  Claim = 's' // another number was given beside it later
+	HasText     Claim = 't' // with AreSplit, the first text that was given beside the number
+	HasNextText Claim = 'x' // the number's next text; see TextAfter
+	AreGiven    Claim = 'g' // some text has a number
+	AreSplit    Claim = 'p' // some text may be stored both alone and beside a number
+	AreTooMany  Claim = 'm' // further texts have numbers, which the catalog lacks
 )
 
 // Label names one statement of the catalog. ID is a record.TextID, the number in HasText, or 0 in a claim about a kind.
@@ -41,6 +43,17 @@ type Label struct {
 	Kind  IDKind
 	Claim Claim
 	ID    uint64
+}
+
+// TextsMax bounds the texts that the catalog has for one number.
+const TextsMax = 64
+
+// TextAfter returns the label with the text of a number that follows another of its texts, or with its first if that is 0.
+func TextAfter(kind IDKind, number, text uint64) Label {
+	if text == 0 {
+		return Label{kind, HasText, number}
+	}
+	return Label{kind, HasNextText, number ^ bits.RotateLeft64(text, 32)}
 }
 
 // labelMark begins the value of a label. No participant's name has it.

@@ -242,9 +242,7 @@ func (s *State) cover(rs []*record.Record, ids *catalog.IDReader) {
 		s.Coverage.IsComplete = false
 	}
 	for _, id := range ids.IDs {
-		if id.IsAlone() {
-			s.Coverage.Alone.Add(id.Kind)
-		}
+		s.Coverage.Add(id)
 	}
 }
 

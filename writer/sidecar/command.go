@@ -29,7 +29,6 @@ import (
 )
 
 type flags struct {
-	lakeServer string
 	WriterFlags
 	pairFlags
 	listen map[string]*string // by flag
@@ -76,7 +75,7 @@ func Command(format *output.Format, registerRole RegisterRole) *cobra.Command {
 	sizes.BytesVar(&f.JournalBytes, "journal-bytes", recorder.DefaultJournalBytes, "bound of the journal, which grows while a shard is down")
 	fs.DurationVar(&f.JournalKeep, "journal-keep", recorder.DefaultJournalKeep, "how long the journal keeps records that all shards have")
 	fs.StringVar(&f.Exporter, "exporter", "", "host:port of the --checkpoint-listen of this cluster's exporter: the writer does not start if its lake has more than the shards; it also serves trimmed records for a replica (default: none)")
-	fs.StringVar(&f.lakeServer, "lake-server", "", feed.LakeServerUsage+" (default: --exporter)")
+	fs.StringVar(&f.LakeServer, "lake-server", "", feed.LakeServerUsage+" (default: --exporter)")
 	f.bindDefaults(fs)
 	f.bindPair(fs)
 	f.site.Bind(fs)
@@ -190,7 +189,7 @@ func (f *flags) connect(ctx context.Context, s *server) (disconnect func(), err 
 			return nil, fmt.Errorf("--tls-dir: %w", err)
 		}
 	}
-	if s.lake, err = feed.DialLake(cmp.Or(f.lakeServer, f.Exporter), f.Shards, s.tls); err != nil {
+	if s.lake, err = feed.DialLake(cmp.Or(f.LakeServer, f.Exporter), f.Shards, s.tls); err != nil {
 		return nil, fmt.Errorf("--lake-server, --exporter: %w", err)
 	}
 	if s.storage, err = client.New(m, client.Options{TLS: s.tls}); err != nil {

@@ -47,7 +47,7 @@ func (c sqlClient) compareAny(name string, want samples.Table) {
 	c.t.Helper()
 	switch {
 	case name == "stored.cash_movements" && !slices.ContainsFunc(rowsOf(want), row.saysLabelsAreComplete):
-		c.compare(name+" where coalesce(participant, '') not like 'labels-%'", want) // today's writer adds a mark once it has read the events
+		c.compare(name+" where coalesce(participant, '') not like 'ids-%'", want) // today's writer adds a mark once it has read the events
 	case strings.HasPrefix(name, "stored."):
 		c.compare(name, want)
 	default:
@@ -56,7 +56,7 @@ func (c sqlClient) compareAny(name string, want samples.Table) {
 }
 
 // saysLabelsAreComplete takes a row of stored.cash_movements; see catalog.Coverage.
-func (r row) saysLabelsAreComplete() bool { return strings.HasPrefix(r["participant"], "labels-") }
+func (r row) saysLabelsAreComplete() bool { return strings.HasPrefix(r["participant"], "ids-") }
 
 // row has a row's values by column. It lacks those that are null.
 type row map[string]string
