@@ -2,6 +2,7 @@ package query
 
 // The manifests say whether a column of ids has texts. Whether it has numbers too, and whether a number is only the hash of its
 // text, must be read. The census reads the newest files, and those whose bounds look as if they had another form.
+// A sweep then looks for the forms that it may have missed.
 
 import (
 	"cmp"
@@ -33,12 +34,14 @@ type census struct {
 	complete uint64
 	columns  map[int]*examined // by index of shownIDs
 	found    idFacts
+	mark     lastMark
 }
 
 // examined is how far the census has come in a column.
 type examined struct {
 	through uint64 // a global sequence number
 	rows    rowCounts
+	swept   swept
 }
 
 // rowCounts counts the files that may have a hash apart. So the few of an engine with small numbers are read, however old they are.
@@ -78,6 +81,9 @@ func (cl *cluster) takeCensus(ctx context.Context, c *cut) error {
 		}
 	}
 	c.facts.ids.add(s.found)
+	if err := s.sweep(ctx, c); err != nil {
+		return err
+	}
 	c.facts.ids.presume(unread)
 	return nil
 }
@@ -108,22 +114,27 @@ func (c *cut) examine(ctx context.Context, column idColumn, done *examined) (for
 	if err := choice.choose(ctx); err != nil {
 		return 0, err
 	}
-	for len(choice.paths) > 0 {
-		forms, err = c.formsIn(ctx, column, func(f *warehouse.File) bool { return choice.paths[f.Path] })
+	forms, err = choice.read(ctx)
+	if err == nil {
+		done.through, done.rows = c.complete, rowCounts{done.rows.small + choice.plainRows.small, done.rows.large + choice.plainRows.large}
+	}
+	return forms | choice.forms, err
+}
+
+// read returns the forms in the chosen files. If some are damaged, it returns those in the others, and an error.
+func (s *censusChoice) read(ctx context.Context) (forms idForms, err error) {
+	for len(s.paths) > 0 {
+		forms, err = s.cut.formsIn(ctx, s.column, func(f *warehouse.File) bool { return s.paths[f.Path] })
 		if !errors.Is(err, warehouse.ErrDamaged) {
 			break
 		}
-		chosen := len(choice.paths)
-		choice.leaveOut(err)
-		if len(choice.paths) == chosen {
+		chosen := len(s.paths)
+		s.leaveOut(err)
+		if len(s.paths) == chosen {
 			break
 		}
 	}
-	err = cmp.Or(err, choice.damage)
-	if err == nil {
-		*done = examined{through: c.complete, rows: rowCounts{done.rows.small + choice.plainRows.small, done.rows.large + choice.plainRows.large}}
-	}
-	return forms | choice.forms, err
+	return forms, cmp.Or(err, s.damage)
 }
 
 // censusChoice chooses the files of one column for a turn of the census.

@@ -222,6 +222,9 @@ func (w *window) checked(ctx context.Context, query string, args []*string) (str
 		}
 		check.passAsText(c)
 	}
+	if err := check.splitIDs(tokens); err != nil {
+		return "", err
+	}
 	if err := check.goneForms(tokens); err != nil {
 		return "", err
 	}
@@ -276,6 +279,8 @@ func (k comparisonCheck) id(c comparison) error {
 		return newError(fmt.Sprintf("Conversion Error: %.80s is not a plain number\nIn the schema stored, write %s(%.80s). In public, write %s::text.",
 			quote(text), kind.numberFunction(), quote(text), c.column))
 	case k.readsStored:
+	case k.isSplit(kind):
+		return refuseSplit(c.column)
 	case isName && isQuoted && hasLabels:
 		return refuse("the engine gives "+c.column+" as both a number and a text, and then the number is the id",
 			fmt.Sprintf("Compare it with the number. To find that, select %s where %s has the text.", c.column, textColumn(c.column)))

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"testing"
 
+	ch "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/internal/oldlake"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -88,20 +89,52 @@ func TestTheTradeIDZeroIsANumber(t *testing.T) {
 	})
 }
 
-// Each day has a file. Only the first has a text alone.
-func TestTheCensusFindsAnOldTextAmongSmallNumbers(t *testing.T) {
+// Each day has a file. Only the first has the rare form of each id.
+func TestTheCensusFindsARareOldForm(t *testing.T) {
 	long.Scenario(t)
 	t.Parallel()
+	const large, daysPerExport = 1 << 50, 7 // more days would share a file
 	m := openMarket(t)
-	for day := range 2*censusRows/censusFileRows + 2 {
+	for day := range censusRows/censusFileRows + daysPerExport {
 		trade := tradeOf(uint64(day+1), 1)
-		trade.TakerAccount, trade.TakerAccountText = 7, "alice"
+		trade.IDText, trade.TakerAccount, trade.TakerAccountText, trade.TakerOrderText = fmt.Sprint("t", day), large, "alice", fmt.Sprint("o", day)
 		if day == 0 {
-			trade.TakerAccount = 0
+			trade.ID, trade.TakerAccount, trade.TakerOrderID = 0, 0, large
 		}
 		must(0, m.w.PublishAt(uint64(day+1), march.AddDate(0, 0, day), trade))
+		if (day+1)%daysPerExport == 0 {
+			must(0, m.w.WaitDurable(t.Context()))
+			m.export()
+		}
 	}
 	must(0, m.w.WaitDurable(t.Context()))
 	m.export()
-	replies{"select distinct taker_account from trades": "7"}.check(t, "lake", connectTo(t, Config{Lake: m.lake}))
+	want := replies{
+		"select distinct taker_account from trades":                                   "1125899906842624",
+		"select trade_id from trades where time::date = '2020-03-01'":                 "t0",
+		"select taker_order_text from trades where taker_order_id = 1125899906842624": "o0",
+	}
+	want.check(t, "after the last mark", connectTo(t, Config{Lake: m.lake}))
+	m.publish(24*200, ch.Account{ID: 1, Participant: "desk"}) // it has a mark
+	m.export()
+	want.check(t, "before the last mark", connectTo(t, Config{Lake: m.lake}))
+}
+
+func TestAClientsIDOrAReferenceInTwoFormsIsComparedByItsText(t *testing.T) {
+	long.Scenario(t)
+	s := openStore(t, "spot")
+	s.send(
+		"order 'orderId': 5, 'clientOrderText': 'c', 'account': 7, 'side': 'SIDE_BUY', 'price': '10', 'quantity': '3'",
+		"cancel 'orderId': 5, 'clientOrderId': 6, 'clientOrderText': 'c'",
+		"deposit 'account': 7, 'amount': '1', 'referenceText': 'r'", "withdrawal 'account': 7, 'amount': '1', 'reference': 3, 'referenceText': 'r'",
+	)
+	const ofClient, ofReference = "refused: Compare client_order_text", "refused: Compare reference_text"
+	s.everywhere(replies{
+		"select event from order_events where client_order_id = 6":                                          ofClient,
+		"select count(*) from orders join order_events using (order_id, client_order_id)":                   ofClient,
+		"select count(*) from asset_entries where reference in (3, 4)":                                      ofReference,
+		"select count(*) from asset_entries a, asset_entries b where a.reference = b.reference":             ofReference,
+		"select event, client_order_id from order_events where client_order_text = 'c' order by global_seq": "order c; cancel 6",
+		"select event from asset_entries where reference::text = '3'":                                       "withdrawal",
+	})
 }

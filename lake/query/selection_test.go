@@ -192,6 +192,8 @@ func TestTheCensusReadsOnlyTheNewestFiles(t *testing.T) {
 			m.export()
 		}
 	}
+	m.publish(24*days, ch.Account{ID: 1, Participant: "desk"}) // its mark says that no account came as a text alone
+	m.export()
 	files := must(m.lake.Files(t.Context(), tables.Trades))
 	want := replies{"select trade_id, taker_account_text from trades where taker_account = 1125899906842624 and time::date = '2020-03-31'": "t30 alice"}
 	c := connectTo(t, Config{Lake: m.lake})
