@@ -192,7 +192,7 @@ func (f *flags) serve(ctx context.Context, cmd *cobra.Command, o web.Options, l 
 	var fixes *fix.Server
 	if f.fixListen != "" {
 		var err error
-		fixes, err = fix.New(fix.Options{Exchange: o.Exchange, Storage: o.Storage, Tapes: o.Tapes, Access: o.Access.FIX(), Sessions: f.fixSessions, Rate: f.limits.ClientRate, Log: o.Log})
+		fixes, err = fix.New(fix.Options{Exchange: o.Exchange, Storage: o.Storage, Lake: o.Lake, Tapes: o.Tapes, Access: o.Access.FIX(), Sessions: f.fixSessions, Rate: f.limits.ClientRate, Log: o.Log})
 		if err != nil {
 			return fmt.Errorf("%w: --fix-listen: %w", program.ErrUsage, err)
 		}

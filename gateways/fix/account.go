@@ -203,22 +203,26 @@ func (a *account) resting(ctx context.Context) (all []*state, durable bool, err 
 // recallMax bounds how long a response waits for an order's fill prices.
 const recallMax = 300 * time.Millisecond
 
-// recall reads the fill prices of an order that came from the list of live orders. o must be the caller's own copy. If
+// recall reads the fill prices of an order that came from the list of live orders, or that has trimmed fills. o must be the caller's own copy. If
 // retry is set, it keeps trying, because a report made from a record must be the same every time. It returns false if
 // the shard does not answer.
 func (a *account) recall(o *state, retry bool) bool {
-	if !o.Owed {
+	if !o.Owed && o.Priced == o.Filled {
 		return true
 	}
+	return a.recallFrom(&a.server.past, o, retry)
+}
+
+func (a *account) recallFrom(from *past.Reader, o *state, retry bool) bool {
 	end, ask := a.unread.Until(o.ID)
 	for ask {
-		stored, err := a.traded(o, retry)
+		stored, err := a.traded(from, o, retry)
 		switch {
 		case stored:
 			return true
 		case !retry:
 			return false
-		case !time.Now().Before(end), errors.Is(err, past.ErrSilent): // the report says what it lacks
+		case !time.Now().Before(end), errors.Is(err, past.ErrSilent): // the report is left out
 			a.unread.Add(o.ID)
 			a.server.options.Log.Error("the prices of an order's trades are not known: the shard can not read its records", "instrument", o.In.Name, "order", o.ID, "error", err)
 			return false
@@ -229,19 +233,19 @@ func (a *account) recall(o *state, retry bool) bool {
 }
 
 // traded is one attempt of recall.
-func (a *account) traded(o *state, retry bool) (stored bool, err error) {
+func (a *account) traded(from *past.Reader, o *state, retry bool) (stored bool, err error) {
 	ctx := a.server.running
 	if !retry {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, a.server.recallWait)
 		defer cancel()
 	}
-	was, err := a.server.past.History(ctx, o.In, o.ID, o.Seq+1)
+	was, err := from.History(ctx, o.In, o.ID, o.Seq+1)
 	if err != nil || was == nil {
 		return false, err
 	}
 	if stored = was.Filled == o.Filled; was.Cut { // the first trades may have been trimmed
-		stored, err = a.server.past.Has(ctx, o.In, o.Seq)
+		stored, err = from.Has(ctx, o.In, o.Seq)
 	}
 	if stored {
 		o.Cost, o.Priced, o.Last, o.Owed = was.Cost, was.Priced, was.Last, false
@@ -271,7 +275,7 @@ func (a *account) complete(o *state) {
 	taking := a.takes(o.In.Name)
 	taking.Lock()
 	defer taking.Unlock()
-	isRecalled := a.recall(o, true) // otherwise the fills that the shard has would count twice
+	isRecalled := !o.Owed || a.recallFrom(a.server.past.WithoutLake(), o, true) // otherwise the fills that the shard has would count twice
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now := a.orders[o.ID]
@@ -364,7 +368,8 @@ func (a *account) late(in *instrument, id uint64, r *record.Record, name names.N
 // sendReport sends a record's report to the account's clients.
 func (a *account) sendReport(r *record.Record, o *state, e *execution) {
 	again := r.Time < a.server.records.started.Load() // another gateway may have sent it
-	report := outlet.Report{Account: a.id, Instrument: o.In.Name, Seq: r.Seq, Body: o.Report(e), Again: again, More: e.More}
+	kind, body := o.Message(e)
+	report := outlet.Report{Account: a.id, Instrument: o.In.Name, Seq: r.Seq, Kind: kind, Body: body, Again: again, More: e.More}
 	a.sendMu.Lock()
 	defer a.sendMu.Unlock()
 	for c, own := range a.clients {
@@ -517,7 +522,7 @@ func (a *account) showLive(ctx context.Context, instrument string, visit func([]
 	a.mu.Lock()
 	var vague []state
 	for _, o := range a.live(instrument) {
-		if o.Ahead || o.Owed {
+		if o.Ahead || o.LacksFills() {
 			vague = append(vague, *o)
 		}
 	}
@@ -543,6 +548,17 @@ func (a *account) showLive(ctx context.Context, instrument string, visit func([]
 }
 
 var errOwed = unsure("the prices of an order's earlier trades are not read yet, because its shard does not answer: ask again later")
+
+// checkFills refuses the status of an order whose AvgPx or CumQty is unknown.
+func checkFills(o *state) error {
+	switch {
+	case o.Owed:
+		return errOwed
+	case o.LacksFills():
+		return errOrderTrimmed
+	}
+	return nil
+}
 
 var errNotFinal = unsure("an order's last changes are not known to be stored yet: ask for its status later")
 
@@ -579,8 +595,8 @@ func (a *account) show(ctx context.Context, id uint64, visit func(*state)) (bool
 	if a.provisional(o) {
 		return true, errNotFinal
 	}
-	if o.Owed {
-		return true, errOwed
+	if err := checkFills(o); err != nil {
+		return true, err
 	}
 	visit(o)
 	return true, nil

@@ -85,7 +85,7 @@ func (f *fixture) resume(b *bot, address string, expect func()) (stop func()) {
 	a.sendMu.Lock()
 	for c := range a.clients { // a report of an unknown instrument is held back until the replay ends
 		body := strings.ReplaceAll("37=1|17=0|150=I|39=8|55=NONE|54=1|151=0|14=0|6=0|", "|", "\x01")
-		c.out.Send(outlet.Report{Account: 1, Instrument: "NONE", Seq: 1, Body: wire.Body(body)})
+		c.out.Send(outlet.Report{Account: 1, Instrument: "NONE", Seq: 1, Kind: "8", Body: wire.Body(body)})
 	}
 	a.sendMu.Unlock()
 	b.next("35=8|55=NONE|")

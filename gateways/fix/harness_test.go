@@ -68,6 +68,7 @@ type fixture struct {
 	cluster *localcluster.Cluster
 	remove  func(record.Symbol) error
 	list    func(record.Symbol, uint32) error
+	trimmed []record.Record
 	outage  bool // a shard does not answer, so gateways keep their short waits for one
 }
 
@@ -79,7 +80,7 @@ func start(t *testing.T) *fixture {
 func fixtureOf(t *testing.T, w *gatewaytest.World) *fixture {
 	return &fixture{t, Options{
 		Exchange: w.Exchange, Storage: w.Storage, Tapes: w.Tapes, Access: passwords{}, Rate: 1000, Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
-	}, pb.NewOrderEntryClient(w.Exchange), t.TempDir(), w.Cluster, w.Delist, w.List, false}
+	}, pb.NewOrderEntryClient(w.Exchange), t.TempDir(), w.Cluster, w.Delist, w.List, nil, false}
 }
 
 // trade sends an order for account 2 at 3921.4, over gRPC, and waits until the shard has its records.
@@ -126,6 +127,7 @@ func (f *fixture) forget(first record.Type) {
 			if rs[i].Type == first {
 				return found
 			}
+			f.trimmed = append(f.trimmed, rs[i])
 			last, chain = rs[i].Seq, crc32.Update(chain, record.Castagnoli, record.SliceBytes(rs[i:i+1]))
 		}
 		return nil

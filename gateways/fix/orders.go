@@ -269,15 +269,16 @@ func (r *request) reportStatus(a *account, id, number uint64) (handled bool, err
 		}
 		seq = o.Seq
 	}
-	if o.Cut && o.Done() {
-		return true, errOrderTrimmed
-	}
 	o.Ahead = !r.trader.server.reach(r, o.In.Name, seq)
 	known, err := a.show(r, id, sendStatus)
-	if !known {
-		sendStatus(o) // the order is done, and only the shard knows it
+	if known {
+		return true, err
 	}
-	return true, err
+	if err := checkFills(o); err != nil {
+		return true, err
+	}
+	sendStatus(o) // the order is done, and only the shard knows it
+	return true, nil
 }
 
 // named returns the id of the order that a client order id belongs to, or 0. seq is the request's last record, if the
@@ -676,8 +677,10 @@ func (r *request) massStatus() error {
 	}
 	found := false
 	err = a.showLive(r, only, func(all []*state) error {
-		if slices.ContainsFunc(all, func(o *state) bool { return o.Owed }) {
-			return errOwed
+		for _, o := range all {
+			if err := checkFills(o); err != nil {
+				return err
+			}
 		}
 		found = len(all) > 0
 		for i, o := range all {

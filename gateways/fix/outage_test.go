@@ -215,6 +215,7 @@ func TestAReplayTellsOfTrimmedRecordsOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.forget(record.TypeOrderCancel)
+	f.serveLake()
 	f.resume(b, address, func() {
 		b.next("35=j|372=8|379=IF2501|")
 		b.next("35=8|150=4|")

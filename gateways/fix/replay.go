@@ -241,7 +241,8 @@ func (t *trader) repeater(ctx context.Context, account uint64, in *instrument, h
 		if !h.Lacks(r) || r.Seq <= through || r.Seq > last {
 			return nil
 		}
-		if !t.out.Old(hold, outlet.Report{Account: account, Instrument: in.Name, Seq: r.Seq, Body: t.routed(o, o.Report(e)), Again: h.MayHave(r) || e.Void && e.Retracts != "", More: e.More}) {
+		kind, body := o.Message(e)
+		if !t.out.Old(hold, outlet.Report{Account: account, Instrument: in.Name, Seq: r.Seq, Kind: kind, Body: t.routed(o, body), Again: h.MayHave(r) || e.Void && e.Retracts != "", More: e.More}) {
 			return errNewLogon
 		}
 		if !e.More {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/batch"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/feed"
 	"github.com/countinghouse/countinghouse/gateways/fix/books"
 	"github.com/countinghouse/countinghouse/gateways/fix/journal"
 	"github.com/countinghouse/countinghouse/gateways/fix/past"
@@ -66,6 +67,8 @@ type Options struct {
 	Exchange grpc.ClientConnInterface
 	// Storage reads the shards.
 	Storage *client.Client
+	// Lake has the trimmed records of orders. It may be nil.
+	Lake *feed.LakeServer
 	// Tapes have the trades.
 	Tapes  *tape.Set
 	Access Access
@@ -126,7 +129,7 @@ func New(o Options) (*Server, error) {
 	}
 	s.metrics = newMetrics(s)
 	s.forget()
-	s.past = past.Reader{Storage: o.Storage, Recent: s.recent, Live: func(account, id uint64) *state { return s.follower(account).exact(id) }}
+	s.past = past.Reader{Storage: o.Storage, Lake: o.Lake, Log: o.Log, Recent: s.recent, Live: func(account, id uint64) *state { return s.follower(account).exact(id) }}
 	s.books = books.New(s.market)
 	s.searches = make(chan struct{}, searchersMax)
 	s.sessions = session.New(session.Config{

@@ -119,7 +119,8 @@ func (t *trader) LoggedOn(l *session.Login, s session.Start) {
 			tell := func(all []*state) error {
 				for _, o := range all {
 					if a != first || o.Announced.Before(joined) { // otherwise the client has just heard of it
-						t.session.Report("8", t.routed(o, o.Report(&execution{Kind: reports.Asked, ID: "0"})))
+						kind, body := o.Message(&execution{Kind: reports.Asked, ID: "0"})
+						t.session.Report(kind, t.routed(o, body))
 					}
 				}
 				return nil

@@ -173,6 +173,18 @@ func TestIcebergs(t *testing.T) {
 	}
 }
 
+// leftOut expects the message that stands for a report, and returns its Text.
+func leftOut(b *bot, parts ...string) string {
+	b.t.Helper()
+	text := field(b.next("35=j|372=8|379=IF2501|"), "58")
+	for _, part := range append(parts, "a report is left out") {
+		if !strings.Contains(text, part) {
+			b.t.Errorf("%s, want %s", text, part)
+		}
+	}
+	return text
+}
+
 // The first records of an order that is good for long may have been trimmed.
 func TestOldOrdersAreKnown(t *testing.T) {
 	f := start(t)
@@ -192,16 +204,21 @@ func TestOldOrdersAreKnown(t *testing.T) {
 
 	g, stop := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
-	const lacks = "58=AvgPx (6) is unknown: the trades of the first 1 lots were trimmed from the shard|"
-	b.next("35=8|150=I|39=1|11=" + name + "|54=2|38=4|14=2|151=2|6=0|59=1|" + lacks)
+	leftOut(b, "ExecType (150) I, OrdStatus (39) 1, Side (54) 2, LeavesQty (151) 2, ClOrdID (11) "+name)
 	f.trade(pb.Side_SIDE_BUY, 1)
-	last := b.next("35=8|150=F|39=1|14=3|151=1|6=0|" + lacks)
+	last := leftOut(b, "ExecType (150) F", "LeavesQty (151) 1", "LastQty (32) 1, LastPx (31) 3900.0")
+	b.send("35=H|55=IF2501|54=2|11=" + name + "|")
+	b.next("35=j|379=" + name + "|58=" + errOrderTrimmed.Error() + "|")
+	b.send("35=AF|584=all|585=7|")
+	b.next("35=j|379=all|58=" + errOrderTrimmed.Error() + "|")
 	b.send("35=AD|568=t|569=1|55=IF2501|")
 	refusal := strings.Fields(field(b.next("35=AQ|749=99|750=2|"), "58"))
 	b.send("35=AD|568=t|569=1|55=IF2501|580=1|60=" + refusal[3] + "|")
 	b.next("35=AQ|748=2|")
 	b.next("35=AE|54=2|11=" + name + "|32=1|")
-	b.next("35=AE|54=2|11=" + name + "|32=1|912=Y|17=" + field(last, "17") + "|")
+	if id := field(b.next("35=AE|54=2|11="+name+"|32=1|912=Y|"), "17"); !strings.Contains(last, "ExecID (17) "+id+",") {
+		t.Errorf("the trade %s was told as %s", id, last)
+	}
 
 	in, err := g.instrument(t.Context(), "IF2501")
 	if err != nil {
@@ -211,16 +228,19 @@ func TestOldOrdersAreKnown(t *testing.T) {
 		t.Errorf("the shard has %+v", got)
 	}
 
-	// The reports are resent unchanged.
+	// The lake has the first trade.
 	address := g.Addr().String()
 	stop()
 	b.since.Store(began)
+	f.serveLake()
 	f.serve(address)
 	b.awaitLogon(true)
 	b.next("35=j|372=8|379=IF2501|")
-	b.next("35=8|97=Y|150=D|378=1|39=1|11=" + name + "|38=4|14=1|151=3|6=0|" + lacks)
-	b.next("35=8|97=Y|150=F|14=2|151=2|6=0|" + lacks)
-	b.next("35=8|97=Y|150=F|14=3|151=1|17=" + field(last, "17") + "|")
+	b.next("35=8|97=Y|150=D|378=1|39=1|11=" + name + "|38=4|14=1|151=3|6=3900.0|")
+	b.next("35=8|97=Y|150=F|14=2|151=2|6=3900.0|")
+	b.next("35=8|97=Y|150=F|14=3|151=1|6=3900.0|")
+	b.send("35=H|55=IF2501|54=2|11=" + name + "|")
+	b.next("35=8|150=I|39=1|38=4|14=3|151=1|6=3900.0|")
 
 	// One trade of this order was reported before the list of live orders arrived. The list shows two older fills.
 	early := &state{ID: 1, Volume: 2, Filled: 1, Priced: 1, Status: reports.PartlyFilled, Cut: true}
@@ -233,7 +253,7 @@ func TestOldOrdersAreKnown(t *testing.T) {
 	}
 }
 
-// Of an order that is done, and whose first records were trimmed, the others still make reports.
+// Of an order that is done, and whose first records were trimmed, only the lake knows the first fills.
 func TestOldOrdersThatAreDoneAreReported(t *testing.T) {
 	f, began := start(t), session.Time(time.Now())
 	sell := func(volume int64) *pb.OrderResponse {
@@ -254,17 +274,30 @@ func TestOldOrdersThatAreDoneAreReported(t *testing.T) {
 	b, address := f.connect("one", g.Addr().String()), g.Addr().String()
 	stop()
 	b.since.Store(began)
+	_, stop = f.serve(address)
+	b.awaitLogon(true)
+	b.next("35=j|372=8|379=IF2501|")
+	leftOut(b, "OrdStatus (39) 1", "LeavesQty (151) 2", "LastQty (32) 1")
+	leftOut(b, "OrdStatus (39) 2", "LeavesQty (151) 0", "LastQty (32) 2")
+	leftOut(b, "OrdStatus (39) 1", "LeavesQty (151) 1", "LastQty (32) 1")
+	leftOut(b, "ExecType (150) 4", fmt.Sprint("OrderID (37) ", canceled.OrderId))
+	status := fmt.Sprintf("35=H|55=IF2501|54=2|11=old|37=%d|", filled.OrderId)
+	b.send(status)
+	b.next("35=j|379=old|380=0|58=" + errOrderTrimmed.Error() + "|")
+
+	stop()
+	b.since.Store(began)
+	f.serveLake()
 	f.serve(address)
 	b.awaitLogon(true)
 	b.next("35=j|372=8|379=IF2501|")
-	one, two := fmt.Sprintf("35=8|37=%d|", filled.OrderId), fmt.Sprintf("35=8|37=%d|", canceled.OrderId)
-	const lacks = "38=|6=0|58=AvgPx (6) is unknown, and CumQty (14) is a minimum: the order's first records were trimmed from the shard|"
-	b.next(one + "150=F|39=1|32=1|54=2|151=2|14=1|77=O|" + lacks)
-	b.next(one + "150=F|39=2|32=2|151=0|14=3|" + lacks)
-	b.next(two + "150=F|39=1|32=1|54=2|151=1|14=1|" + lacks)
-	b.next(two + "150=4|39=4|151=0|14=1|" + lacks)
-	b.send(fmt.Sprintf("35=H|55=IF2501|54=2|11=old|37=%d|", filled.OrderId))
-	b.next("35=j|379=old|380=0|58=OrderID (37): the records of orders of this age were trimmed: the lake has them|")
+	one, two := fmt.Sprintf("35=8|37=%d|6=3900.0|38=3|", filled.OrderId), fmt.Sprintf("35=8|37=%d|6=3900.0|38=2|", canceled.OrderId)
+	b.next(one + "150=F|39=1|32=1|54=2|151=2|14=1|77=O|")
+	b.next(one + "150=F|39=2|32=2|151=0|14=3|")
+	b.next(two + "150=F|39=1|32=1|54=2|151=1|14=1|")
+	b.next(two + "150=4|39=4|151=0|14=1|")
+	b.send(status)
+	b.next(one + "150=I|39=2|14=3|")
 }
 
 // A stop order has no fills before its trigger. An order that was carried over may have some.
@@ -461,6 +494,7 @@ func TestAnUnreadableRestingOrderBarsNobody(t *testing.T) {
 // A fill is reported although the order's first record was trimmed, and the list of live orders is ahead of the shard.
 func TestALateRecordOfATrimmedOrderIsReported(t *testing.T) {
 	f := start(t)
+	f.serveLake()
 	g, _ := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
 	b.send("35=D|55=IF2501|54=2|77=O|40=2|44=3900|38=3|11=listed|")
@@ -473,5 +507,5 @@ func TestALateRecordOfATrimmedOrderIsReported(t *testing.T) {
 	clear(a.orders) // as if it had been filled before the list was made
 	a.mu.Unlock()
 	f.trade(pb.Side_SIDE_BUY, 2)
-	b.next("35=8|150=F|54=2|32=2|31=3900.0|")
+	b.next("35=8|150=F|54=2|32=2|31=3900.0|14=3|6=3900.0|")
 }

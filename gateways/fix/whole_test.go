@@ -87,14 +87,21 @@ func TestNoStatusWithoutTheAveragePrice(t *testing.T) {
 	b.next("35=j|379=all|380=4|58=" + errOwed.Error() + "|")
 }
 
-func TestAReportWithAReasonStillSaysWhatItLacks(t *testing.T) {
+func TestNoReportWithoutTheAveragePrice(t *testing.T) {
 	in, err := listed.Read(&pb.Instrument{Name: "IF2501", Tick: "1"}, "CNY")
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := &state{In: in, Volume: 2, Filled: 1, Status: reports.Canceled}
-	if got := string(o.Report(&execution{Kind: reports.Canceled, Text: "a reason"})); !strings.Contains(got, "a reason; AvgPx (6) is unknown") {
-		t.Error(got)
+	for cause, o := range map[string]*state{
+		"were trimmed":      {Filled: 1},
+		"and no server":     {Filled: 1, Priced: 1, Cut: true},
+		"does not answer: ": {Filled: 1, Owed: true},
+	} {
+		o.In, o.Volume, o.Status = in, 2, reports.Canceled
+		kind, body := o.Message(&execution{Kind: reports.Canceled})
+		if kind != "j" || !strings.Contains(string(body), cause) || !strings.Contains(string(body), "OrdStatus (39) 4") {
+			t.Errorf("%s: %s", kind, body)
+		}
 	}
 }
 

@@ -27,11 +27,12 @@ type Outlet struct {
 	resets   int               // of the session, at the last Hold
 }
 
-// Report is an ExecutionReport made from a record.
+// Report is the message about an execution that a record makes.
 type Report struct {
 	Account    uint64
 	Instrument string
 	Seq        uint64 // of the record
+	Kind       string // MsgType
 	Body       wire.Body
 	Again      bool // another gateway may have sent it before
 	More       bool // the record makes another report
@@ -65,7 +66,7 @@ func (o *Outlet) send(r *Report) {
 	if r.More { // if the gateway ends now, the next one must repeat the record
 		through--
 	}
-	o.session.Execution(stream(r.Account, r.Instrument), through, r.Body, r.Again)
+	o.session.Execution(stream(r.Account, r.Instrument), through, r.Kind, r.Body, r.Again)
 }
 
 // stream returns the name of a session's cursor, which received.FromSession parses.

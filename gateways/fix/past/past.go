@@ -5,9 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/countinghouse/countinghouse/feed"
 	"github.com/countinghouse/countinghouse/gateways/fix/received"
 	"github.com/countinghouse/countinghouse/gateways/fix/reports"
 	"github.com/countinghouse/countinghouse/gateways/internal/former"
@@ -25,10 +28,15 @@ import (
 // Reader reads the shards. It is safe for concurrent use.
 type Reader struct {
 	Storage *client.Client
+	// Lake has the trimmed records of orders. It may be nil.
+	Lake *feed.LakeServer
+	Log  *slog.Logger
 	// Live returns a followed order with all its fills, or nil.
 	Live func(account, id uint64) *reports.Order
 	// Recent, unless it is nil, returns an instrument's last final records. Orders that begin there need no shard.
 	Recent func(record.Symbol) []record.Record
+
+	lakeFailed atomic.Pointer[time.Time]
 }
 
 const (
@@ -48,7 +56,7 @@ var ErrSilent = errors.New("the shard does not answer")
 const historyMax = 5 * time.Second
 
 // History rebuilds an order from its records before a sequence number, or from all if that is 0. It returns nil if
-// there are none. If the first records may have been trimmed, the order is Cut, and only its trades may be known. A void
+// there are none. If the first records may have been trimmed, and the lake does not answer, the order is Cut, and only its trades may be known. A void
 // record counts until its history cut, so a report is the same whenever it is made.
 func (r *Reader) History(ctx context.Context, in *listed.Instrument, id, before uint64) (*reports.Order, error) {
 	o, texts := &reports.Order{In: in, ID: id, Status: reports.New, Cut: true}, names.Reader{}
@@ -64,7 +72,7 @@ func (r *Reader) History(ctx context.Context, in *listed.Instrument, id, before 
 }
 
 // recordsOf calls yield with each stored record of an order, except those that were void before a sequence number, or by
-// now if that is 0. It returns rpcerr.ErrTrimmed if others may have been trimmed.
+// now if that is 0. It returns rpcerr.ErrTrimmed if others may have been trimmed, and the lake does not answer.
 func (r *Reader) recordsOf(ctx context.Context, in *listed.Instrument, id, before uint64, yield func(*record.Record)) error {
 	symbol, err := record.InstrumentSymbol(in.Name)
 	if err != nil {
@@ -82,7 +90,9 @@ func (r *Reader) recordsOf(ctx context.Context, in *listed.Instrument, id, befor
 	if err != nil {
 		return err
 	}
-	return r.Storage.Get(ctx, symbol, client.ByID{Order: id}, client.Replica{}, cuts.Before(before).Valid(yield))
+	whole := orderRecords{yield: yield, trimmed: func() ([]record.Record, bool) { return r.inLake(ctx, symbol, id) }}
+	err = r.Storage.Get(ctx, symbol, client.ByID{Order: id}, client.Replica{}, cuts.Before(before).Valid(whole.add))
+	return whole.end(err)
 }
 
 // Has reports whether an instrument's shard has a record, or had it.

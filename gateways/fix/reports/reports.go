@@ -204,7 +204,7 @@ func (o *Order) Precede(r *record.Record) (known bool) {
 	return r.Type != record.TypeOrderNamed && r.Type != record.TypeTradeBusted
 }
 
-// text returns a report's Text: the execution's own, and what is not known of the order.
+// text returns a report's Text.
 func (o *Order) text(e *Execution) string {
 	var parts []string
 	if e.Text != "" {
@@ -213,15 +213,43 @@ func (o *Order) text(e *Execution) string {
 	if o.Ahead {
 		parts = append(parts, "the gateway is late: reports of how it came to this follow")
 	}
-	switch {
-	case o.Owed:
-		parts = append(parts, "AvgPx (6) is unknown: the shard does not answer")
-	case o.Cut:
-		parts = append(parts, "AvgPx (6) is unknown, and CumQty (14) is a minimum: the order's first records were trimmed from the shard")
-	case o.Priced != o.Filled:
-		parts = append(parts, fmt.Sprintf("AvgPx (6) is unknown: the trades of the first %d lots were trimmed from the shard", o.Filled-o.Priced))
-	}
 	return strings.Join(parts, "; ")
+}
+
+// LacksFills reports whether some of the order's fills, or their prices, may be unknown.
+func (o *Order) LacksFills() bool { return o.Owed || o.Cut || o.Priced != o.Filled }
+
+// Message returns the type and the body of the message that tells of an execution. An ExecutionReport must have AvgPx and CumQty.
+// If those are unknown, a BusinessMessageReject says the rest.
+func (o *Order) Message(e *Execution) (kind string, b wire.Body) {
+	if !o.LacksFills() {
+		return "8", o.Report(e)
+	}
+	known := fmt.Sprintf("OrderID (37) %d, Account (1) %d, ExecID (17) %s, ExecType (150) %s, OrdStatus (39) %s, Side (54) %d, LeavesQty (151) %d",
+		o.ID, o.Account, e.ID, e.Kind, o.OrdStatus(), o.Side, o.left())
+	if name := o.Name.String(); name != "" {
+		known += ", ClOrdID (11) " + name
+	}
+	if e.Trade != 0 {
+		known += fmt.Sprintf(", LastQty (32) %d, LastPx (31) %s", e.Volume, o.In.Ticks.FormatPrice(e.Price))
+	}
+	why := "were trimmed, and no server of the lake answers"
+	if o.Owed {
+		why = "are in a shard that does not answer"
+	}
+	b.Add(tags.RefMsgType, "8")
+	b.Add(tags.BusinessRejectRefID, o.In.Name)
+	b.Int(tags.BusinessReject, 0)
+	b.Add(tags.Text, "a report is left out, because its order's earlier records "+why+": "+known)
+	return "j", b
+}
+
+// left returns the lots that may still trade.
+func (o *Order) left() int64 {
+	if o.Done() {
+		return 0
+	}
+	return o.Volume - o.Filled
 }
 
 // entry describes the moment at which an existing order entered the book.
@@ -232,7 +260,7 @@ func (o *Order) entry() string {
 	return "it was checked again, for a settlement, an auction, a bust or a change of charges"
 }
 
-// Report writes an ExecutionReport.
+// Report writes an ExecutionReport. REQUIRES: !LacksFills.
 func (o *Order) Report(e *Execution) wire.Body {
 	b := make(wire.Body, 0, 320)
 	b.Int(tags.OrderID, int64(o.ID))
@@ -245,9 +273,7 @@ func (o *Order) Report(e *Execution) wire.Body {
 	b.Int(tags.Account, int64(o.Account))
 	b.Add(tags.Symbol, o.In.Name)
 	b.Int(tags.Side, int64(o.Side))
-	if !o.Cut { // otherwise Volume lacks the trimmed fills
-		b.Int(tags.OrderQty, o.Volume)
-	}
+	b.Int(tags.OrderQty, o.Volume)
 	if o.Display > 0 {
 		b.Int(tags.MaxFloor, min(o.Display, o.Volume)) // a replace may have left fewer lots
 	}
@@ -276,16 +302,12 @@ func (o *Order) Report(e *Execution) wire.Body {
 	if all := terms.Instructions(o.Kind, o.Offset); len(all) == 1 || e.Kind == New || e.Kind == Replaced || e.Kind == Asked {
 		b.Add(tags.ExecInst, all)
 	}
-	left := o.Volume - o.Filled
-	if o.Done() {
-		left = 0
-	}
-	b.Int(tags.LeavesQty, left)
+	b.Int(tags.LeavesQty, o.left())
 	b.Int(tags.CumQty, (*orders.Order)(o).Traded())
 	if cost, lots := (*orders.Order)(o).Paid(); lots > 0 {
 		b.Add(tags.AvgPx, o.In.Ticks.FormatAverage(cost, lots))
 	} else {
-		b.Add(tags.AvgPx, "0") // clients reject a report without it, and would lose the fill
+		b.Add(tags.AvgPx, "0")
 	}
 	if o.Last != 0 {
 		b.Add(tags.TransactTime, session.Time(time.Unix(0, o.Last)))

@@ -126,10 +126,10 @@ func (s *Session) Waiting() int {
 // Report sends a message and keeps it for resending.
 func (s *Session) Report(kind string, body wire.Body) { s.report(message{Kind: kind, Body: body}) }
 
-// Execution is Report for an ExecutionReport that has the position seq in a stream. The session keeps a cursor for each stream.
+// Execution is Report for a message about an execution that has the position seq in a stream. The session keeps a cursor for each stream.
 // resent says that the client may have the report from an earlier session.
-func (s *Session) Execution(stream string, seq uint64, body wire.Body, resent bool) {
-	s.report(message{Kind: "8", Body: body, Resent: resent, Stream: stream, Seq: seq})
+func (s *Session) Execution(stream string, seq uint64, kind string, body wire.Body, resent bool) {
+	s.report(message{Kind: kind, Body: body, Resent: resent, Stream: stream, Seq: seq})
 }
 
 // Resets returns how often the session's sequence numbers were reset in this process.
