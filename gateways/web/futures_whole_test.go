@@ -114,7 +114,7 @@ func TestFuturesReportUnusualOrders(t *testing.T) {
 		t.Fatal(err)
 	}
 	name := fmt.Sprint("countinghouse-order-", o.OrderId)
-	until(t, c, name, `"f":"GTC"`)
+	until(t, c, name, `"f":"GTD"`)
 	b.wants("DELETE", "v1/order", "symbol=IF2501&origClientOrderId="+name, name, "CANCELED")
 
 	const limit = "symbol=IF2501&side=BUY&type=LIMIT&quantity=1&price="
