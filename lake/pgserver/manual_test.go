@@ -52,7 +52,7 @@ func TestTheManualsExamplesHaveTheirValues(t *testing.T) {
 		if !isWord {
 			want = strings.Trim(e.value, "`")
 		}
-		got, err := cells(t, conn, "select "+e.expression)
+		got, err := cells(t, conn, "select "+strings.ReplaceAll(e.expression, `\|`, "|")) // as a table shows it
 		if len(got) != 1 || got[0] != want || codeOf(err) == syntaxError {
 			t.Errorf("%s is %q (%v), but the manual says %s", e.expression, got, err, e.value)
 		}

@@ -156,7 +156,10 @@ func registerCast(conn bindings.Connection, from, to *Type, cost int64) error {
 func typeIn(v bindings.Vector) *Type {
 	l := bindings.VectorGetColumnType(v)
 	defer bindings.DestroyLogicalType(&l)
-	t, _ := typeOf(l) // it knows all numbers and texts
+	t, err := typeOf(l) // it knows all numbers and texts
+	if err != nil {
+		return nil
+	}
 	return t
 }
 

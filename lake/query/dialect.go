@@ -62,9 +62,9 @@ func asRefusal(err error) error {
 
 func isTime(sqlType string) bool { return sqlType == "DATE" || strings.HasPrefix(sqlType, "TIMESTAMP") }
 
-// hasMicros reports whether a type counts microseconds.
+// hasMicros reports whether a type, or that of a list's elements, counts microseconds.
 func hasMicros(sqlType string) bool {
-	return slices.Contains([]string{"TIMESTAMP", "TIMESTAMP WITH TIME ZONE", "TIME", "INTERVAL"}, sqlType)
+	return slices.Contains([]string{"TIMESTAMP", "TIMESTAMP WITH TIME ZONE", "TIME", "INTERVAL"}, strings.TrimSuffix(sqlType, "[]"))
 }
 
 // convertTimes applies dialect.TimeText and dialect.Rounded to the texts of which only DuckDB knows that they stand for times.
@@ -169,6 +169,9 @@ func dialectFunctions() []scalar {
 		{dialect.FormatFunction, []*Type{textType, moreTexts}, textType, formats},
 		{"internal_even", []*Type{floatType}, floatType, eachFloat(math.RoundToEven)},
 		{dialect.StartFunction, []*Type{bigintType}, bigintType, starts},
+		{"internal_respelled", []*Type{anyType, textType}, textType, respelled},
+		{"internal_packed", []*Type{{ID: bindings.TypeInterval}}, &Type{ID: bindings.TypeHugeInt}, packedIntervals},
+		{"internal_unpacked", []*Type{{ID: bindings.TypeHugeInt}}, &Type{ID: bindings.TypeInterval}, unpackedIntervals},
 		{"internal_finite", []*Type{floatType}, floatType, finite},
 		{"internal_regexp_replace", []*Type{textType, textType, textType, textType}, textType, eachRegexp((*dialect.Regexp).Replace)},
 		{"internal_regexp_split", []*Type{textType, textType, textType, textType}, textType, eachRegexp((*dialect.Regexp).Split)},

@@ -63,6 +63,11 @@ func TestEveryInterfaceHasPostgreSQLsMeanings(t *testing.T) {
 		{"select date_part($1, time '10:30:05.25')::text", "second", "5.25"},
 		{"select extract(year from $1::date)::text", "infinity", "isfinite"},
 		{"select $1::timestamptz::text", "2026-12-14T10:30:59.9999996Z", "2026-12-14 10:31:00+00"},
+		{"select ($1::timestamp[])[2]::text", "[2026-12-14, '2026-12-14 10:30:05.1234567']", "2026-12-14 10:30:05.123457"},
+		{"select (array[$1]::timestamp[])[1]::text", "2026-12-14 10:30:05.1234567", "2026-12-14 10:30:05.123457"},
+		{"select $1::timestamp(0)::text", "1990-01-01 00:00:00.5", "1990-01-01 00:00:00"},
+		{"select age(timestamp '2026-12-14', $1)::text", "2026-12-13", "1 day"},
+		{"select json_object('a', $1, 'b', [timetz '10:30:00+00'])::text", "x", `{"a":"x","b":["10:30:00+00"]}`},
 		{"select $1::timestamp_ns::text", "2026-12-14 10:30:05.123456789", "2026-12-14 10:30:05.123456789"},
 		{"select (((1, null) = ($1, 2)) is null)::text", "1", "true"},
 		{"select count(*)::text from trades where instrument = 'copy trade' or instrument = $1 -- query(", "A", "0"},
@@ -75,6 +80,7 @@ func TestEveryInterfaceHasPostgreSQLsMeanings(t *testing.T) {
 	for _, condition := range []string{
 		"time = $1", "$1::timestamptz = t.time", "time between $1 and $1", "time in ($1)", "time = 'SENT'", "t.time = timestamptz 'SENT'",
 		"time = cast('SENT' as timestamp with time zone)", "time = (left('a', 0) || $1)::timestamptz",
+		"time = any(array['SENT']::timestamptz[])", `time = any('["SENT"]'::timestamptz[])`,
 	} {
 		const events = "(select time from trades union all select timestamptz '2026-12-14 10:30:05.123456Z') t"
 		sent := "2026-12-14T10:30:05.123456999Z"

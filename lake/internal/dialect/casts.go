@@ -53,6 +53,9 @@ func (s *statement) cast(i int) {
 	case "date", "timestamp", "timestamptz":
 		s.timeOfText(value())
 		s.checkPrecision(i + 2)
+		if s.is(i+2, "(") && s.hasFewDecimals(i+3) && !s.is(open-1, "try_cast") {
+			s.wrap(value(), "tie")
+		}
 	case "int", "integer", "smallint", "bigint", "int2", "int4", "int8":
 		s.wholeNumber(value())
 	case "text", "varchar", "character", "char":
@@ -67,6 +70,18 @@ func (s *statement) cast(i int) {
 func (s *statement) checkPrecision(open int) {
 	if s.is(open, "(") && slices.Contains([]string{"1", "2", "4", "5"}, s.at(open+1).Text) {
 		s.refuse(RefusalError("a timestamp has 0, 3 or 6 decimals\nWrite timestamp(3), or to_char(x, 'HH24:MI:SS.FF2') to show others."))
+	}
+}
+
+func (s *statement) hasFewDecimals(precision int) bool {
+	decimals, err := strconv.Atoi(s.at(precision).Text)
+	return err == nil && decimals < microDigits
+}
+
+// literalWithPrecision refuses a text after a type such as timestamp(0), which only a cast rounds as PostgreSQL does.
+func (s *statement) literalWithPrecision(i int) {
+	if s.is(i-4, "timestamp") && s.is(i-3, "(") && s.is(i-1, ")") && s.hasFewDecimals(i-2) {
+		s.refuse(RefusalError("a type with decimals stands before a text\nWrite '2026-12-14 10:30:05.5'::timestamp(0)."))
 	}
 }
 

@@ -51,6 +51,10 @@ func Rewrite(tokens []sqltext.Token, types []string) ([]sqltext.Token, error) {
 	if err != nil {
 		return nil, err
 	}
+	tokens, err = withExactMeans(tokens, types)
+	if err != nil {
+		return nil, err
+	}
 	s := newStatement(tokens)
 	s.facts = s.findFacts(types)
 	s.checkNames()
@@ -64,6 +68,7 @@ func (s *statement) rewriteAt(i int) {
 		s.hexBytes(i)
 		s.timeLiteral(i, TimeText)
 		s.roundLiteral(i)
+		s.literalWithPrecision(i)
 	case t.Kind == sqltext.Number:
 		s.exponent(i)
 	case t.Kind == sqltext.Parameter:
@@ -157,7 +162,7 @@ func (s *statement) rewriteCall(i int) {
 		s.regexpReplace(i)
 	case "regexp_split_to_array", "regexp_split_to_table":
 		s.regexpSplit(i)
-	case "array_length", "string_to_array", "to_hex", "array_to_string", "sha256", "upper", "reverse", "pg_typeof":
+	case "array_length", "string_to_array", "to_hex", "array_to_string", "sha256", "upper", "reverse", "pg_typeof", "age":
 		s.texts[i] = standInPrefix + s.at(i).Name()
 	case "substring", "substr":
 		s.substring(i)
@@ -171,6 +176,13 @@ func (s *statement) rewriteCall(i int) {
 		}
 	case "json_object":
 		s.jsonObject(i)
+		s.jsonValues(i, 1, 2)
+	case "json_group_object":
+		s.jsonValues(i, 1, 2)
+	case "json_array", "json_group_array":
+		s.jsonValues(i, 0, 1)
+	case "to_json", "row_to_json", "array_to_json":
+		s.texts[i] = standInPrefix + s.at(i).Name()
 	case "generate_series":
 		s.seriesOfDates(i)
 		s.series(i)

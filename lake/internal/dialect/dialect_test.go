@@ -39,7 +39,7 @@ func TestMostStatementsStay(t *testing.T) {
 }
 
 func TestColumnsAreNamedAsWritten(t *testing.T) {
-	for _, name := range []string{"concat(a, concat_ws('internal_as_text(', b))", "format('%s', (a + 1))", "date_part('second', t)", "l[n]", "upper(a)", "generate_series(a, b, c)"} {
+	for _, name := range []string{"concat(a, concat_ws('internal_as_text(', b))", "format('%s', (a + 1))", "date_part('second', t)", "l[n]", "upper(a)", "avg(a - b)", "to_json(a)", "generate_series(a, b, c)"} {
 		text, err := rewritten(name)
 		if got := ColumnName(text); err != nil || text == name || strings.ReplaceAll(got, " ", "") != strings.ReplaceAll(name, " ", "") {
 			t.Errorf("%s became %s, and is named %s, %v", name, text, got, err)

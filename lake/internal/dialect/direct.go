@@ -62,7 +62,8 @@ func (s *statement) replacesAlike(pattern, replacement, flags string) bool {
 			return false
 		}
 	}
-	return a.findsLongest()
+	hasUnclearGroups := groupReference.MatchString(replacement) && withChoicesReversed(translate(pattern, flags).text) != ""
+	return !hasUnclearGroups && a.findsLongest()
 }
 
 // splitsAlike is false for a pattern with ^, because DuckDB searches the rest of a text as if it began there.

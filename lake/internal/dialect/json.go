@@ -68,6 +68,39 @@ func (s *statement) jsonObject(call int) {
 	}
 }
 
+// jsonValues spells the values of a call that makes JSON as PostgreSQL does. They are some steps apart.
+func (s *statement) jsonValues(call, first, step int) {
+	each := s.arguments(call)
+	for i := first; i < len(each); i += step {
+		value := each[i]
+		isPlain := s.isConstant(value) && s.typeOf(s.at(value.first)) == ""
+		isJSON := s.is(value.first, "json_object", "json_array", "to_json", "row_to_json") && s.ends[value.first+1] == value.last
+		if !isPlain && !isJSON && !s.is(value.first, "*") {
+			s.wrap(value, "json_value")
+		}
+	}
+}
+
+// JSONWithValues appends a valid object or list whose values a function has replaced. Any other JSON stays.
+func JSONWithValues(b []byte, json jsontext.Value, appendValue func(b []byte, place int, value jsontext.Value) []byte) []byte {
+	if json[0] != '{' && json[0] != '[' {
+		return append(b, json...)
+	}
+	b = append(b, json[0])
+	place := 0
+	for name, value := range membersOf(json) {
+		if place > 0 {
+			b = append(b, ',')
+		}
+		if name != nil {
+			b = append(append(b, name...), ':')
+		}
+		b = appendValue(b, place, value)
+		place++
+	}
+	return append(b, json[len(json)-1])
+}
+
 // duckPath matches the keys that are paths in DuckDB.
 var duckPath = regexp.MustCompile(`^(/|\$($|[.[]))`)
 

@@ -85,6 +85,9 @@ func (s *statement) castToList(i int) {
 	if s.is(i+1, "real", "float4") {
 		s.refuse(errReal)
 	}
+	if s.is(i+1, "time", "timestamp", "timestamptz", "interval") {
+		s.roundElements(i - 1)
+	}
 	if text, _ := PlainText(s.at(i - 1)); shapedArray.MatchString(text) {
 		s.refuse(errDimensions)
 	}

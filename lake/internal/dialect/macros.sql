@@ -9,6 +9,18 @@ CREATE OR REPLACE TEMP MACRO internal_as_rounded_time(x) AS
 CREATE OR REPLACE TEMP MACRO internal_for_date_part(part, x, unit) AS date_part('microseconds', x) * unit,
   (part, x) AS CASE WHEN regexp_full_match(part, '(?i)s(ec(ond)?s?)?') THEN date_part('microseconds', x) / 1000000
   WHEN regexp_full_match(part, '(?i)(m|milli)s(ec(ond)?s?)?') THEN date_part('microseconds', x) / 1000 ELSE date_part(part, x) END;
+-- PostgreSQL rounds a half away from the year 2000, and DuckDB away from 1970.
+CREATE OR REPLACE TEMP MACRO internal_as_tie(x) AS CAST(x AS TIMESTAMP) -
+  CASE WHEN CAST(x AS TIMESTAMP) BETWEEN '1970-01-01 00:00:00.000001' AND '2000-01-01' THEN INTERVAL '1 us' ELSE INTERVAL '0 us' END;
+-- coalesce gives a literal or a parameter the type of the other value.
+CREATE OR REPLACE TEMP MACRO internal_has_age(x, other) AS CASE WHEN isinf(TRY_CAST(coalesce(x, other) AS TIMESTAMP))
+  THEN error('the age of infinity is asked for' || chr(10) || 'Write CASE WHEN isfinite(x) THEN age(x) END.') ELSE true END;
+CREATE OR REPLACE TEMP MACRO internal_for_age(x) AS CASE WHEN internal_has_age(x, now()) THEN age(x) END,
+  (x, y) AS CASE WHEN internal_has_age(x, y) AND internal_has_age(y, x) THEN age(x, y) END;
+CREATE OR REPLACE TEMP MACRO internal_as_packed(x) AS internal_packed(TRY_CAST(x AS INTERVAL));
+-- Asking whether x is null keeps DuckDB's average in the plan, which refuses a sum that is too large.
+CREATE OR REPLACE TEMP MACRO internal_as_mean(x, total, terms) AS
+  CASE WHEN typeof(x) = 'INTERVAL' AND x IS NOT NULL THEN cast_to_type(internal_unpacked(total) / nullif(terms, 0), x) ELSE x END;
 
 CREATE OR REPLACE TEMP MACRO internal_as_double(x) AS CAST(x AS DOUBLE);
 CREATE OR REPLACE TEMP MACRO internal_as_number(x) AS nullif(x, 'NaN'::DOUBLE);
@@ -22,6 +34,12 @@ CREATE OR REPLACE TEMP MACRO internal_for_regexp_split_to_array(string, pattern,
 CREATE OR REPLACE TEMP MACRO internal_for_regexp_split_to_table(string, pattern, flags := '') AS unnest(internal_for_regexp_split_to_array(string, pattern, flags));
 
 CREATE OR REPLACE TEMP MACRO internal_as_json(x) AS internal_json(x);
+CREATE OR REPLACE TEMP MACRO internal_as_json_value(x) AS CASE WHEN contains(typeof(x), 'TUPLE(')
+  THEN error('a row without names is made JSON' || chr(10) || 'Write json_object(''f1'', a, ''f2'', b), or json_array(a, b).')
+  ELSE CAST(internal_respelled(x, to_json(x)) AS JSON) END;
+CREATE OR REPLACE TEMP MACRO internal_for_to_json(x) AS internal_as_json_value(x);
+CREATE OR REPLACE TEMP MACRO internal_for_row_to_json(x) AS internal_as_json_value(x);
+CREATE OR REPLACE TEMP MACRO internal_for_array_to_json(x) AS internal_as_json_value(x);
 CREATE OR REPLACE TEMP MACRO internal_for_inner_arrow(x, member) AS internal_json_member(x, CAST(member AS VARCHAR), typeof(member));
 CREATE OR REPLACE TEMP MACRO internal_for_arrow(x, member) AS CAST(internal_for_inner_arrow(x, member) AS JSON);
 CREATE OR REPLACE TEMP MACRO internal_for_text_arrow(x, member) AS internal_json_member_text(x, CAST(member AS VARCHAR), typeof(member));

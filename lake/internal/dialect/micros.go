@@ -4,9 +4,11 @@ package dialect
 // that is compared with an event's stays cut, and finds the event that was sent with it.
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -19,8 +21,43 @@ const microDigits = 6
 // clockBefore matches the hours, minutes and seconds with which a text ends.
 var clockBefore = regexp.MustCompile(`(\d+):(\d\d?):(\d\d?)$`)
 
-// Rounded returns the text of a time or an interval with at most six decimals in its seconds.
+// Rounded returns the text of a time, an interval or a list of them, with whole microseconds.
 func Rounded(text string) string {
+	if !strings.Contains(text, ".") {
+		return text
+	}
+	if strings.ContainsAny(text, "smhdSMHD") {
+		text = fractionOfUnit.ReplaceAllStringFunc(text, roundedUnit)
+	}
+	if !strings.Contains(text, ",") {
+		return roundedClock(text)
+	}
+	elements := strings.Split(text, ",")
+	for i, element := range elements {
+		elements[i] = roundedClock(element)
+	}
+	return strings.Join(elements, ",")
+}
+
+// fractionOfUnit matches a part of an interval such as 1.5 ms. It has a group for each of unitMicros.
+var fractionOfUnit = regexp.MustCompile(`(?i)(-?)(\d*)(\.\d+) *(?:(us|usec|usecond|microsecond)|(ms|msec|msecond|millisecond)|(s|sec|second)|(m|min|minute)|(h|hr|hour)|(d|day))s?\b`)
+
+var unitMicros = []float64{1, 1e3, 1e6, 60e6, 3600e6, 86400e6}
+
+// roundedUnit rounds a half towards zero, as PostgreSQL does here.
+func roundedUnit(part string) string {
+	m := fractionOfUnit.FindStringSubmatch(part)
+	sign, whole, units := m[1], cmp.Or(m[2], "0"), m[4:]
+	unit := slices.IndexFunc(units, func(name string) bool { return name != "" })
+	fraction, _ := strconv.ParseFloat(m[3], 64) // they are digits
+	micros := float64(fraction * unitMicros[unit])
+	if isWhole := math.Abs(micros-math.Round(micros)) < 0.01; isWhole {
+		return part
+	}
+	return fmt.Sprintf("%s%s %s %s%d us", sign, whole, units[unit], sign, int64(math.Ceil(micros-0.5)))
+}
+
+func roundedClock(text string) string {
 	whole, after, _ := strings.Cut(text, ".")
 	rest := strings.TrimLeft(after, "0123456789")
 	digits := after[:len(after)-len(rest)]
@@ -52,6 +89,31 @@ func (s *statement) roundLiteral(i int) {
 	}
 }
 
+// roundElements rounds the texts of a list that is cast to times, if it ends at a token.
+func (s *statement) roundElements(last int) {
+	if !s.is(last, "]") {
+		return
+	}
+	open := s.valueBefore(last + 1).first
+	if s.is(open, "array") {
+		open++
+	}
+	if !s.is(open, "[") || s.ends[open] != last || s.meetsEventTime(s.withCasts(span{open, last})) {
+		return
+	}
+	for _, element := range s.split(s.inside(open), ",") {
+		switch {
+		case element.len() == 0:
+		case !s.isConstant(element):
+			s.timeOfText(element)
+		case s.at(element.first).Kind == sqltext.Parameter:
+			s.wrap(element, "rounded_time")
+		default:
+			s.texts[element.first] = Rounded(s.texts[element.first])
+		}
+	}
+}
+
 func roundedTimeText(text string) (string, error) { return TimeText(Rounded(text)) }
 
 // EventTimes returns the function that says whether a literal or a parameter of a statement is compared with the times of events.
@@ -67,18 +129,24 @@ func EventTimes(tokens []sqltext.Token) func(at int) bool {
 	}
 }
 
-// withCasts extends a value by the casts and brackets around it.
+// withCasts extends a value by the casts, brackets and lists around it.
 func (s *statement) withCasts(value span) span {
 	for s.err == nil {
 		s.spend(1)
 		before, after := value.first-1, value.last+1
 		switch {
-		case s.is(before, typedLiterals...):
+		case s.is(before, typedLiterals...), s.is(before, "array"):
 			value.first--
 		case s.endsZonedType(before):
 			value.first -= 4
 		case s.is(after, "::"):
 			value.last = s.typeEnd(after + 1)
+		case s.is(after, "[") && s.is(after+1, "]"):
+			value.last += 2
+		case s.is(before, "[", ",") && s.is(after, "]", ",") && s.is(s.parents[value.first], "["):
+			value = span{s.parents[value.first], s.ends[s.parents[value.first]]}
+		case s.is(before, "(") && s.is(after, ")") && s.is(before-1, "any", "some", "all"):
+			value = span{before - 1, after}
 		case s.is(before, "(") && s.is(before-1, "cast", "try_cast") && s.ends[before] > 0:
 			value = span{before - 1, s.ends[before]}
 		case s.is(before, "(") && s.is(after, ")") && !s.endsValue(before-1) && !s.is(before-1, "in"):

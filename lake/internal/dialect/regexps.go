@@ -164,6 +164,7 @@ type Regexp struct {
 	// later searches the rest of a text. It first takes the character before that rest, so that ^ does not match there.
 	later    *regexp.Regexp
 	isGlobal bool
+	reversed *Regexp // see withChoicesReversed; may be nil
 }
 
 // CompileRegexp takes a pattern and its flags as PostgreSQL does.
@@ -176,6 +177,17 @@ func CompileRegexp(pattern, flags string) (*Regexp, error) {
 	if t.err != nil {
 		return nil, t.err
 	}
+	r, err := t.compile()
+	if err != nil {
+		return nil, err
+	}
+	if t.text = withChoicesReversed(t.text); t.text != "" {
+		r.reversed, err = t.compile()
+	}
+	return r, err
+}
+
+func (t *translation) compile() (*Regexp, error) {
 	first, err := regexp.Compile(t.text)
 	if err != nil {
 		return nil, err
@@ -188,7 +200,7 @@ func CompileRegexp(pattern, flags string) (*Regexp, error) {
 		first.Longest()
 		later.Longest()
 	}
-	return &Regexp{first, later, t.isGlobal}, nil
+	return &Regexp{first: first, later: later, isGlobal: t.isGlobal}, nil
 }
 
 // matches yields the offsets of each match and of its groups. Unlike Go's own, an empty match may follow another match.
@@ -218,6 +230,18 @@ func (r *Regexp) matchAfter(text string, begin, end int) []int {
 
 // Replace is regexp_replace.
 func (r *Regexp) Replace(text, replacement string) (string, error) {
+	result, err := r.replace(text, replacement)
+	if err != nil || r.reversed == nil || !groupReference.MatchString(replacement) {
+		return result, err
+	}
+	other, err := r.reversed.replace(text, replacement)
+	if err != nil || other != result {
+		return "", errChoice
+	}
+	return result, nil
+}
+
+func (r *Regexp) replace(text, replacement string) (string, error) {
 	var b strings.Builder
 	done := 0
 	for m := range r.matches(text) {

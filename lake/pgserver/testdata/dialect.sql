@@ -104,6 +104,16 @@ regexp_replace(x, '\s+', '_', 'g'), regexp_replace(x, '^\s+|\s+$', '', 'g'), reg
 regexp_split_to_array(x, '[-\s]+'), regexp_split_to_array(x, '-$'), regexp_split_to_array(x, '^-') from (values ('--é b-'), (''), (null)) v(x)
 regexp_replace('BTCUSDT1', '(USD|USDT)(.*)', '[\1|\2]'), regexp_replace('abc', '(?:|a|ab)(b?c)', '[\1]'), regexp_replace('(a|ab)', '\(a|ab\)', '')
 x::time, x::interval, '23:59:59.9999999'::time, date 'infinity', date '-infinity', (n || ' days')::interval from (values ('10:30:05.1234567', 2)) v(x, n)
+to_json(t), row_to_json(t) from (select timestamptz '2026-12-14 10:30:00.5Z' a, timestamp '2026-12-14 10:30' b, '\x00ff'::bytea c, interval '1 month -1 day 1 hour' d, 'nan'::float8 e, '-inf'::float8 f, 0.1::float8 g, 'x, "y": z' h, array[timestamp '2026-12-14', null, 'infinity'] i, null::interval j, '[1]'::json k) t
+json_build_object('a', x, 'b', json_build_object('c', y), 'd', null)->>'a', json_build_object('c', y)->>'c', to_json(x), array_to_json(array[y]), to_json('a'::text), to_json(null::int) from (values (timestamptz '2026-12-14 10:30Z', interval '2 months'), (null, null)) v(x, y)
+'{"2026-12-14 10:30:05.1234567","2026-12-14 10:30:59.9999996"}'::timestamp[], array['2026-12-14 10:30:05.1234567', null, x]::timestamptz[], cast(array['10:30:05.1234567'] as time[]) from (values ('2026-12-14 10:30:05.7654329')) v(x)
+interval '0.0015 milliseconds', '-1.0000015 s'::interval, interval '1 day 1.7 us ago', interval '0.00000001 hours', interval '1.5 min', x::interval from (values ('2.0025 ms')) v(x)
+avg(x), avg(distinct x), avg(-x), avg(x) filter (where n > 9), avg(n - 1) from (values (interval '1 us', 1), ('2 us', 2), ('2 us', 3), (null, 4)) v(x, n)
+avg(x) over w, avg(avg(x)) over () from (values (1, interval '1 month -5 us'), (2, '-3 days'), (3, '-2 months 1 hour')) v(n, x) group by n, x window w as (order by n) order by n
+avg(timestamptz '2026-12-14 10:30Z' + n * n * interval '1 us' - timestamptz '2026-12-13 10:00Z') from generate_series(1, 1000) g(n)
+x::timestamp(0), cast(x as timestamp(3)), '1990-01-01 00:00:00.5'::timestamp(0) from (values (timestamp '1990-01-01 00:00:00.5'), ('1990-01-01 00:00:00.500001'), ('1999-12-31 23:59:59.9995'), ('1960-01-01 00:00:00.500001'), ('2000-01-01 00:00:00.5'), ('infinity'), (null)) v(x)
+age(x, '2020-01-31'), age(x) is null from (values (timestamp '2021-03-01'), (null)) v(x)
+regexp_replace('a-b', '(^|\W)b', '\1c'), regexp_replace('abc', '(\w\w|\w)(.*)', '\1,\2'), regexp_replace('12ab', '(\d+|[a-z]+)(.*)', '\2\1'), regexp_replace('abc', '(\w|\w\w)', '-')
 -- ambiguous
 'abc' similar to 'a.c' -- regexp_full_match
 timestamptz '2026-07-14 10:30Z' at time zone 'CET' -- Europe/Brussels
@@ -187,6 +197,12 @@ extract(year from (j->>'t')::date) from (values ('{"t": "infinity"}'::json)) v(j
 0.1 = any('{0.1}'::real[]) -- float8
 ('{{a,b},{c,d}}'::text[])[1] -- list of lists
 ('[0:1]={5,6}'::int[])[1] -- begins at 1
+regexp_replace('abcd', '(a|a.)(c|bcd)(d*)', '\1,\2,\3') -- exclude each other
+regexp_replace('abc', '(\w|\w\w)(.*)', '\1,\2') -- exclude each other
+age(timestamp 'infinity', timestamp '2020-01-01') -- isfinite
+age(x) is null from (values (timestamptz 'infinity')) v(x) -- isfinite
+timestamp(0) '1990-01-01 00:00:00.5' -- ::timestamp(0)
+row_to_json(row(1, 2)) -- json_object('f1'
 -- fail
 1 / 0 -- nullif
 1.0 / 0 -- nullif

@@ -1,0 +1,69 @@
+package query
+
+// DuckDB and PostgreSQL write times, bytes, intervals and floats that are no numbers differently in JSON.
+
+import (
+	"bytes"
+	"encoding/hex"
+	"encoding/json/jsontext"
+
+	bindings "github.com/duckdb/duckdb-go-bindings"
+
+	"github.com/countinghouse/countinghouse/lake/internal/dialect"
+)
+
+// respelled takes a value and the JSON that DuckDB has made of it, and returns PostgreSQL's.
+func respelled(arguments []Vector, rows int, out bindings.Vector) error {
+	results := writable(out)
+	var text []byte
+	return eachRow(arguments[1:], rows, results, func(row int) error {
+		text = appendRespelled(text[:0], &arguments[0], row, arguments[1].Bytes(row))
+		results.setText(row, text)
+		return nil
+	})
+}
+
+func appendRespelled(b []byte, v *Vector, row int, json jsontext.Value) []byte {
+	if v.Null(row) {
+		return append(b, json...)
+	}
+	switch v.Type.ID {
+	case bindings.TypeStruct:
+		return dialect.JSONWithValues(b, json, func(b []byte, place int, value jsontext.Value) []byte {
+			return appendRespelled(b, &v.Fields()[place], row, value)
+		})
+	case bindings.TypeList, bindings.TypeMap:
+		children, span := v.Elements(row)
+		return dialect.JSONWithValues(b, json, func(b []byte, place int, value jsontext.Value) []byte {
+			if uint64(place) >= span.Length { // a random list is made twice
+				return append(b, value...)
+			}
+			return appendRespelled(b, &children[len(children)-1], int(span.Offset)+place, value)
+		})
+	case bindings.TypeBlob:
+		return append(hex.AppendEncode(append(b, `"\\x`...), v.Bytes(row)), '"')
+	case bindings.TypeInterval:
+		return append(AppendText(append(b, '"'), v, row), '"')
+	case bindings.TypeFloat, bindings.TypeDouble:
+		if bytes.ContainsAny(json, "NI") {
+			return append(AppendText(append(b, '"'), v, row), '"')
+		}
+		return AppendText(b, v, row)
+	case bindings.TypeTimestamp, bindings.TypeTimestampTZ, bindings.TypeTimestampS, bindings.TypeTimestampMS, bindings.TypeTimestampNS:
+		return appendJSONTime(b, json)
+	}
+	return append(b, json...)
+}
+
+// appendJSONTime puts a T after the day, and gives minutes to an offset of whole hours.
+func appendJSONTime(b, json []byte) []byte {
+	day, clock, _ := bytes.Cut(json, []byte(" "))
+	if len(clock) < len(`00:00:00"`) || clock[0] == '(' { // infinity, or (BC)
+		return append(b, json...)
+	}
+	b = append(append(append(b, day...), 'T'), clock...)
+	if sign := clock[len(clock)-len(`+00"`)]; sign == '+' || sign == '-' {
+		return append(b[:len(b)-1], `:00"`...)
+	}
+	return b
+}
