@@ -32,11 +32,13 @@ type rank uint64
 // newest is above all ranks.
 const newest rank = math.MaxInt64
 
-func rankOf(f *feedpb.Found) rank {
-	if f.Role == feedpb.Found_ROLE_TAKER {
-		return rank(2*f.Event.GlobalSeq + 1)
+func rankOf(f *feedpb.Found) rank { return rankAt(f.Event.GlobalSeq, f.Role) }
+
+func rankAt(globalSeq uint64, role feedpb.Found_Role) rank {
+	if role == feedpb.Found_ROLE_TAKER {
+		return rank(2*globalSeq + 1)
 	}
-	return rank(2 * f.Event.GlobalSeq)
+	return rank(2 * globalSeq)
 }
 
 // rankAfter returns the lowest rank of the events after a global sequence number.
@@ -203,6 +205,8 @@ type looking struct {
 	stream string // of the question's instrument
 	slab   wire.Slab[feedpb.Found]
 	twin   *twin // of the question's id; nil before the first search
+
+	sequelsWanted uint32 // by the last search of an account's orders
 
 	// Of the last search.
 	answer *client.Found

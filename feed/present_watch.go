@@ -35,6 +35,8 @@ const (
 	checkpointWait = time.Hour
 	// refoldRecordsMax is the most records that are folded from the shards while the lake's server fails. It may be back sooner.
 	refoldRecordsMax = 1 << 24
+	// readsMax bounds how often a question finds that the present is recalling an order.
+	readsMax = 8
 )
 
 // watch keeps the present of one cluster. The zero value has not begun.
@@ -113,21 +115,33 @@ func (s Source) readPresent(ctx context.Context, read func(*present.State) error
 			return err
 		}
 	}
-	w.mu.RLock()
-	defer w.mu.RUnlock()
-	if w.state == nil {
-		return status.Error(codes.Unavailable, "the history has changed, and the present is being read anew: call again")
+	err := w.read(read)
+	for tries := 1; errors.Is(err, present.ErrUnrecalled) && tries < readsMax; tries++ { // a later round has begun
+		if err := w.await(ctx, s); err != nil {
+			return err
+		}
+		err = w.read(read)
 	}
-	err := read(w.state)
 	switch {
-	case errors.As(err, new(*present.TooLargeError)):
+	case errors.As(err, new(*present.TooLargeError)), errors.Is(err, present.ErrLateLot):
 		return status.Error(codes.FailedPrecondition, err.Error())
+	case errors.Is(err, present.ErrUnrecalled):
+		return status.Error(codes.Unavailable, err.Error())
 	case errors.Is(err, present.ErrSeveralNumbers):
 		return status.Errorf(codes.FailedPrecondition, "account: %v", err)
 	case errors.Is(err, present.ErrNotOwned):
 		return status.Errorf(codes.PermissionDenied, "account: %v", err)
 	}
 	return err
+}
+
+func (w *watch) read(read func(*present.State) error) error {
+	w.mu.RLock()
+	defer w.mu.RUnlock()
+	if w.state == nil {
+		return status.Error(codes.Unavailable, "the history has changed, and the present is being read anew: call again")
+	}
+	return read(w.state)
 }
 
 // await waits for the next round.
@@ -274,10 +288,18 @@ func (w *watch) follow(ctx context.Context, s Source) error {
 	case w.follower.Through() < stored:
 		err = fmt.Errorf("the shards lack record %d or the rest of its transaction", w.follower.Through()+1)
 	}
-	if err == nil {
-		w.publish()
+	if err != nil {
+		return err
 	}
-	return err
+	correct, err := w.folded.Recall(ctx, s.past)
+	if err != nil {
+		return err
+	}
+	w.mu.Lock()
+	correct()
+	w.mu.Unlock()
+	w.publish()
+	return nil
 }
 
 // fetchLast takes the state at the end of an ended cluster's lake.

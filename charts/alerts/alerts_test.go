@@ -68,6 +68,7 @@ var examples = map[string]struct{ bad, good, says string }{
 		`countinghouse_raft_disk_free_bytes{pod="s1-0"} 9347483648-10000000x720`,
 		`countinghouse_raft_disk_free_bytes{pod="large"} 90000000000-10000000x720; countinghouse_raft_disk_free_bytes{pod="idle"} 200000000`, "s1-0 has 2GiB left",
 	},
+	"CountinghousePresentFails":  {`countinghouse_exporter_present_failures_total{pod="h"} 0+1x720`, `countinghouse_exporter_present_failures_total 0x700 1x20`, "exporter h"},
 	"CountinghouseLakeLacksRoom": {`countinghouse_exporter_upkeep_waits_for_room{pod="h"} 1`, `countinghouse_exporter_upkeep_waits_for_room 0x700 1x20`, "h has too little room"},
 	"CountinghouseLakeFillsUp": {
 		`countinghouse_exporter_disk_free_bytes{pod="h"} 9347483648-10000000x720`, `countinghouse_exporter_disk_free_bytes 90000000000-10000000x720`, "h has 2GiB left",
@@ -133,6 +134,7 @@ var examples = map[string]struct{ bad, good, says string }{
 	},
 	"CountinghouseMemberDamaged": {`countinghouse_store_failed{pod="s1-0"} 1`, `countinghouse_raft_damaged 0; countinghouse_store_failed 0; countinghouse_wal_failed 0`, "Member s1-0"},
 	"CountinghouseCorruptReads":  {`countinghouse_store_corrupt_reads_total{pod="s1-0"} 0x700 1x20`, `countinghouse_store_corrupt_reads_total 3`, "Member s1-0"},
+	"CountinghouseIndexFails":    {`countinghouse_store_index_building{pod="s1-0"} 1`, `countinghouse_store_index_building 0x700 1x20`, "Member s1-0"},
 	"CountinghouseDiskFull":      {`countinghouse_raft_disk_full{pod="s1-0"} 1`, `countinghouse_raft_disk_full 0`, "Member s1-0"},
 	"CountinghouseMemberLags": {
 		`countinghouse_raft_member_lag_entries{countinghouse_io_shard="s1",member="s1-2"} 1234567`, `countinghouse_raft_member_lag_entries{member="s1-2"} 9000`, "Member s1-2 of shard s1 lacks 1.235M log",

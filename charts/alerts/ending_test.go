@@ -21,6 +21,7 @@ var processes = map[string]struct {
 		"RepeatedRepairs":     `countinghouse_replica_repairs_total` + rises,
 		"ScrubOverdue":        `countinghouse_replica_scrub_completed_timestamp_seconds -1e6`,
 		"CorruptReads":        `countinghouse_store_corrupt_reads_total` + rises,
+		"IndexFails":          `countinghouse_store_index_write_failures_total` + rises,
 		"DiskFillsUp":         `countinghouse_raft_disk_free_bytes 900-100x2`,
 		"DiskFull":            `countinghouse_raft_disk_full 1`,
 		"MemberLags":          `countinghouse_raft_member_lag_entries 1e6`,
@@ -60,6 +61,7 @@ var processes = map[string]struct {
 	"exporter": {writer + exporter, writer, "ExporterSilent", map[string]string{
 		"HistoryLags":   `countinghouse_exporter_stored_global_seq 6`,
 		"ExportsFail":   `countinghouse_exporter_failures_total` + rises,
+		"PresentFails":  `countinghouse_exporter_present_failures_total` + rises,
 		"LakeFillsUp":   `countinghouse_exporter_disk_free_bytes 900-100x2`,
 		"LakeLacksRoom": `countinghouse_exporter_upkeep_waits_for_room 1`,
 		"LakeDamaged":   `countinghouse_exporter_damaged_files 1`,

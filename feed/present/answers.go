@@ -117,6 +117,19 @@ func (l *listed) appendNewest(found []*Order, q *OpenOrders, limit int) []*Order
 	return found
 }
 
+// OpenOrder returns the open or waiting order with an id, or nil. The caller has called CheckOrders.
+func (s *State) OpenOrder(instrument record.Symbol, id uint64) *feedpb.OrderState {
+	b := s.books[instrument]
+	if b == nil {
+		return nil
+	}
+	o := b.find(id)
+	if o == nil || !o.IsOpen() {
+		return nil
+	}
+	return (&showing{Viewer: Viewer{All: true}}).orders([]*Order{o})[0]
+}
+
 // appendHeld appends the balances that were stated, and the positions that are not closed.
 func (a *holder) appendHeld(balances []Balance, positions []Position) ([]Balance, []Position) {
 	isStated := func(b *Balance) bool { return b.Total.isStated || b.Locked.isStated }

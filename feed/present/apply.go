@@ -7,9 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/record/decimal"
 	"github.com/countinghouse/countinghouse/recorder/catalog"
+	"github.com/countinghouse/countinghouse/storagenode/finding"
 )
 
 // Apply takes the next transaction, without void records. It keeps none of them. After an error, which wraps record.ErrCorrupt or
@@ -41,17 +43,19 @@ type applying struct {
 	records []*record.Record
 	terms   catalog.Reader
 	names   record.Names
+	replay  *replay // nil unless the records are those that a search has found
 
 	hasReadLabels bool
 }
 
 func (t *applying) apply(i int) error {
-	switch r := t.records[i]; r.Type {
+	r := t.records[i]
+	if finding.IsOrderEvent(r) {
+		return t.order(i)
+	}
+	switch r.Type {
 	case record.TypeTradeExecuted, record.TypeDecimalTrade:
 		return t.trade(i)
-	case record.TypeOrderInsert, record.TypeOrderTriggered, record.TypeOrderAmend, record.TypeOrderCancel,
-		record.TypeDecimalOrder, record.TypeDecimalTrigger, record.TypeDecimalAmend, record.TypeDecimalCancel:
-		return t.order(i)
 	case record.TypeAccountUpdate, record.TypeDeposit, record.TypeWithdraw, record.TypeCashAdjusted:
 		return t.hold(i)
 	case record.TypeAssetEntry, record.TypeWideAssetEntry:
@@ -127,7 +131,7 @@ func (t *applying) note(r *record.Record) error {
 			b := t.book(symbol)
 			b.name = strings.Clone(terms.Name)
 			if lot := parse(terms.Lot); lot.isPositive() {
-				b.lot = lot
+				t.stateLot(b, lot)
 			}
 		}
 	case record.TopicOwner:
@@ -191,6 +195,7 @@ func (t *applying) tradingState(r *record.Record) {
 func (t *applying) delist(r *record.Record) {
 	t.count(r)
 	b := t.book(r.Instrument)
+	b.delisted = r.GlobalSeq
 	t.orders.empty(b)
 	for account := range b.holders {
 		t.holdings.forgetPosition(account, b)
@@ -200,18 +205,24 @@ func (t *applying) delist(r *record.Record) {
 
 // relabel looks for an order that the present event may be the first to give a number.
 func (t *applying) relabel(b *book, number uint64, topic record.Topic) {
-	if text := t.details.Text(topic); len(text) > 0 && b.orders[number] == nil {
+	text := t.details.Text(topic)
+	isLeftOut := t.replay != nil && !t.replay.wanted(number, t.replay.at)
+	if len(text) > 0 && b.orders[number] == nil && !isLeftOut {
 		t.orders.relabel(b, ID{number, string(text)})
 	}
 }
 
 func (t *applying) trade(i int) error {
-	if t.orders.count == 0 {
+	r := t.records[i]
+	trade := r.TradeExecuted()
+	if t.orders.count == 0 && t.replay == nil {
+		t.noteUnentered(r, trade.MakerOrderID, trade.MakerAccount)
+		t.noteUnentered(r, trade.TakerOrderID, trade.TakerAccount)
 		return nil
 	}
-	r := t.records[i]
-	b, trade := t.book(r.Instrument), r.TradeExecuted()
-	if lacksOne := b.orders[trade.MakerOrderID] == nil || b.orders[trade.TakerOrderID] == nil; lacksOne && t.isForeign {
+	b := t.book(r.Instrument)
+	lacksOne := b.orders[trade.MakerOrderID] == nil || b.orders[trade.TakerOrderID] == nil
+	if mayRelabel := lacksOne && t.isForeign; mayRelabel || t.replay != nil {
 		if err := t.readDetails(i); err != nil {
 			return err
 		}
@@ -224,13 +235,17 @@ func (t *applying) trade(i int) error {
 	} else {
 		c.price, c.size, c.inLots = b.price(trade.Price, r.GlobalSeq), fixedOf(trade.Volume, 0), true
 	}
-	c.entry.ID.Number, c.takesSlice = trade.MakerOrderID, !t.isForeign && b.phase != record.Match // an auction takes the hidden lots first
-	hasMaker := t.orders.apply(&c)
-	c.entry.ID.Number, c.takesSlice = trade.TakerOrderID, false
-	hasTaker := t.orders.apply(&c)
-	if hasMaker || hasTaker {
-		t.count(r)
+	fillOf := func(role feedpb.Found_Role, order, account uint64) {
+		c.role, c.entry.ID.Number, c.entry.Account.Number = role, order, account
+		if t.replay != nil {
+			t.describeFill(&c, r)
+		}
+		t.change(&c, r)
 	}
+	c.takesSlice = !t.isForeign && b.phase != record.Match // an auction takes the hidden lots first
+	fillOf(feedpb.Found_ROLE_MAKER, trade.MakerOrderID, trade.MakerAccount)
+	c.takesSlice = false
+	fillOf(feedpb.Found_ROLE_TAKER, trade.TakerOrderID, trade.TakerAccount)
 	return nil
 }
 
@@ -259,14 +274,33 @@ func (t *applying) order(i int) error {
 	e := &c.entry
 	t.relabel(e.book, e.ID.Number, record.TopicOrderText)
 	e.Account = t.account(ids.Account, record.TopicAccountText)
-	if c.step.mayEnter() {
+	if c.step.mayEnter() || t.replay != nil {
 		e.ID.Text, e.Client = t.said(record.TopicOrderText), ID{ids.ClientOrderID, t.clientText(i)}
 		e.Fields, e.data = record.OwnFields(t.said(record.TopicFields)), t.said(record.TopicData)
 	}
-	if t.orders.apply(&c) {
+	t.change(&c, r)
+	return nil
+}
+
+// change applies an event to one order.
+func (t *applying) change(c *change, r *record.Record) {
+	if t.replay != nil {
+		t.replay.apply(&t.orders, c)
+		return
+	}
+	e := &c.entry
+	if c.step != insert && e.book.find(e.ID.Number) == nil {
+		t.noteUnentered(r, e.ID.Number, e.Account.Number)
+	}
+	if t.orders.apply(c) {
 		t.count(r)
 	}
-	return nil
+}
+
+func (t *applying) noteUnentered(r *record.Record, order, account uint64) {
+	if t.isForeign && order != 0 && account != 0 {
+		t.Unentered = r.GlobalSeq
+	}
 }
 
 func (c *change) setDecimal(b *record.DecimalOrder) {

@@ -13,8 +13,8 @@ const (
 	// ordersBytesMax bounds the memory of the orders. Each counts orderBytes, and its texts.
 	ordersBytesMax = 512 << 20
 	orderBytes     = 384
-	// dormantMax is how many of the orders that are not open are remembered, the latest ones. An amend that brings one back need
-	// not repeat its side, price or account.
+	// dormantMax is how many of the orders that are not open are remembered, the latest ones. An amend that brings back an
+	// older one needs a search of its events.
 	dormantMax = 1 << 14
 )
 
@@ -30,6 +30,10 @@ type book struct {
 	// A record.PriceUnit takes the place of tick, up to the end of its transaction.
 	unit        Fixed
 	unitThrough uint64
+
+	delisted          uint64 // the global sequence number of its last delisting
+	gaps              Gaps   // since then
+	hasForgottenMixed bool   // see Order.isMixed
 
 	orders  map[uint64]*Order // the open and the dormant ones
 	aliases map[uint64]uint64 // the numbers of the orders that have a text too, by record.TextID of that
@@ -67,7 +71,8 @@ type orders struct {
 	sleeping int       // the places in dormant that are not stale
 	slept    uint64    // the last number in dormant
 
-	byAccount map[uint64]*listed // nil unless the state has an index
+	doubts    map[*book]map[uint64]bool // the ids of the orders that must be recalled
+	byAccount map[uint64]*listed        // nil unless the state has an index
 }
 
 func (o *Order) bytes() int {
@@ -104,13 +109,21 @@ func (all *orders) apply(c *change) bool {
 	if next == nil {
 		return false
 	}
+	mayHavePast := old == nil && c.step != insert
+	if mayHavePast && next.book.gaps.Forgotten.MayHave(c.isWhole()) {
+		all.doubt(next.book, next.ID.Number)
+	}
 	all.put(old, next)
 	return true
 }
 
 // relabel moves an order that was entered with only a text to the number that a later event gives beside that text.
 func (all *orders) relabel(b *book, id ID) {
-	old := b.orders[record.TextID(id.Text)]
+	ofText := record.TextID(id.Text)
+	if all.doubts[b][ofText] {
+		all.doubt(b, id.Number)
+	}
+	old := b.orders[ofText]
 	if old == nil || b.orders[id.Number] != nil {
 		return
 	}
@@ -166,6 +179,7 @@ func (all *orders) put(old, next *Order) {
 		b.orders = make(map[uint64]*Order)
 	}
 	b.orders[next.ID.Number] = next
+	b.gaps.TakesLotAsOne = b.gaps.TakesLotAsOne || next.isMixed
 	if old != nil && old.ID != next.ID {
 		b.dropAlias(old)
 	}
@@ -190,6 +204,7 @@ func (all *orders) forgetDormant() {
 	for ; all.sleeping > dormantMax; all.dormant = all.dormant[1:] {
 		if o := all.dormant[0].order(); o != nil {
 			all.forget(o)
+			o.book.noteForgotten(o)
 		}
 	}
 	if len(all.dormant) > 2*dormantMax {
@@ -205,5 +220,7 @@ func (all *orders) empty(b *book) {
 			all.unlist(o)
 		}
 	}
+	all.dropDoubts(b)
 	b.orders, b.aliases, b.sides = nil, nil, [2]side{}
+	b.gaps, b.hasForgottenMixed = Gaps{}, false
 }

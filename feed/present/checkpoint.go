@@ -4,7 +4,7 @@ package present
 //
 //	offset size  field
 //	     0    4  magic "CHP1"
-//	     4    1  version, 1
+//	     4    1  version, 2
 //	     5       the fields that codec.state lists. Integers are varints, and texts and lists follow their lengths
 //	    -4    4  CRC32C of all bytes before it, little-endian
 //
@@ -23,7 +23,7 @@ import (
 
 const (
 	magic   = "CHP1"
-	version = 1
+	version = 2
 
 	// CheckpointRecordsMin is the fewest records between two checkpoints in a lake. Fewer are folded in a moment.
 	CheckpointRecordsMin = 1 << 16
@@ -31,7 +31,7 @@ const (
 	CheckpointBytesMax = ordersBytesMax + holdingsBytesMax
 )
 
-// Checkpoint returns the state's bytes.
+// Checkpoint returns the state's bytes. Call Recall first.
 func (s *State) Checkpoint() []byte {
 	const bytesUsual = 96 // of an order
 	c := codec{bytes: append(append(make([]byte, 0, bytesUsual*s.Size()+1024), magic...), version)}
@@ -208,7 +208,8 @@ func (c *codec) state(s *State) {
 	c.array(s.Last.Bytes())
 	number(c, &s.Sequence)
 	number(c, &s.Latest)
-	c.flags(&s.isForeign, &s.orders.isDropped, &s.holdings.isDropped)
+	number(c, &s.Unentered)
+	c.flags(&s.isForeign, &s.orders.isDropped, &s.holdings.isDropped, &s.hasLateLot)
 	text(c, &s.currency)
 	number(c, &s.moneyDecimals)
 	entries(c, s.decimals, func(asset *record.Symbol, decimals *uint8) {
@@ -247,7 +248,9 @@ func (c *codec) book(b *book) {
 	c.fixed(&b.tick, &b.lot)
 	number(c, &b.phase)
 	isPaired := b.pair.Paired()
-	c.flags(&isPaired)
+	number(c, &b.delisted)
+	number(c, &b.gaps.Forgotten)
+	c.flags(&isPaired, &b.gaps.TakesLotAsOne, &b.hasForgottenMixed)
 	if isPaired {
 		c.array(b.pair.Base.Name[:])
 		c.array(b.pair.Quote.Name[:])
@@ -274,7 +277,7 @@ func (c *codec) order(o *Order) {
 	number(c, &o.Sliced)
 	c.fixed(&o.TriggerPrice, &o.Price, &o.Left, &o.Display, &o.size, &o.filled, &o.fillPrice)
 	hasTurnover := o.turnover != nil
-	c.flags(&o.InLots, &o.Waits, &o.IsMarket, &o.IsImmediate, &o.IsAmended, &o.isFilled, &hasTurnover)
+	c.flags(&o.InLots, &o.Waits, &o.IsMarket, &o.IsImmediate, &o.IsAmended, &o.isFilled, &o.isInserted, &o.isMixed, &hasTurnover)
 	if hasTurnover {
 		c.turnover(o)
 	}

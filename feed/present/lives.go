@@ -1,117 +1,180 @@
 package present
 
-// This file folds the events that a lookup has found of one order.
+// This file folds the events that a search has found of some orders, by the rules of Apply.
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/finding"
 )
 
-// Lives returns a state for each order that has had an id, the oldest first. It takes the events that name the id in one instrument, and
-// that instrument's delistings, the oldest first. lot is the instrument's lot as a decimal; if it is empty, it counts as 1.
-func Lives(id uint64, lot string, events []*feedpb.Event) []*feedpb.OrderState {
-	b := &book{lot: one}
-	if size := parse(lot); size.isPositive() {
-		b.lot = size
+// Terms is what the events of an instrument do not state themselves.
+type Terms struct {
+	Instrument   record.Symbol
+	Name         string
+	Tick         int64 // of its first listing
+	TickDecimals uint8
+	Lot          string // a decimal; 1 if it is empty
+	IsForeign    bool   // a user's engine writes the records
+}
+
+// Wanted reports whether the event at a global sequence number counts for the order with an id.
+type Wanted func(id, globalSeq uint64) bool
+
+// Life is one of the orders that have had an id.
+type Life struct {
+	*feedpb.OrderState
+	ID, Owner ID
+	Role      feedpb.Found_Role // the order's part in its first event, if that is a trade
+	Ends      uint64            // where the next order with its id begins, or 0
+}
+
+// Lives folds the events of one instrument. They come the newest first, each as in storagepb.EventRecords. It returns the orders,
+// the newest first, and the ids that the events have given with a text.
+//
+// Unlike the present, it also has the orders that no event enters, and that only trades and cancels name.
+func Lives(terms Terms, events [][]record.Record, wanted Wanted) (lives []Life, texts []ID, _ error) {
+	b := &book{symbol: terms.Instrument, name: terms.Name, tick: fixedOf(terms.Tick, terms.TickDecimals), lot: one}
+	if lot := parse(terms.Lot); lot.isPositive() {
+		b.lot = lot
 	}
-	var lives []*Order
-	var now *Order
-	apply := func(c *change) {
-		isNew := now == nil || c.step == insert
-		now = now.after(c)
-		switch {
-		case now == nil:
-		case isNew:
-			lives = append(lives, now)
-		default:
-			lives[len(lives)-1] = now
+	p, err := replayed(b, terms.IsForeign, events, wanted)
+	if err != nil {
+		return nil, nil, err
+	}
+	begins := slices.SortedFunc(maps.Keys(p.lives), func(a, b beginning) int {
+		return cmp.Or(cmp.Compare(b.globalSeq, a.globalSeq), cmp.Compare(b.role, a.role))
+	})
+	orders := make([]*Order, len(begins))
+	for i, at := range begins {
+		orders[i] = p.lives[at]
+	}
+	for i, state := range (&showing{Viewer: Viewer{All: true}}).orders(orders) {
+		lives = append(lives, Life{state, orders[i].ID, orders[i].Account, begins[i].role, p.ends[orders[i].GlobalSeq]})
+	}
+	return lives, slices.Collect(maps.Keys(p.texts)), nil
+}
+
+// beginning is where an order is first named.
+type beginning struct {
+	globalSeq uint64
+	role      feedpb.Found_Role
+}
+
+// replay is a fold that remembers all orders.
+type replay struct {
+	wanted Wanted
+	at     uint64 // the global sequence number of the present event
+	lives  map[beginning]*Order
+	ends   map[uint64]uint64 // see Life.Ends; by the entry's global sequence number
+	texts  map[ID]bool
+	// unentered has the orders that no event has entered so far, by their ids. One id has one for each account.
+	unentered map[uint64][]beginning
+}
+
+// replayed leaves the last order of each id in the book, which must have none.
+func replayed(b *book, isForeign bool, events [][]record.Record, wanted Wanted) (*replay, error) {
+	p := &replay{wanted, 0, make(map[beginning]*Order), make(map[uint64]uint64), make(map[ID]bool), make(map[uint64][]beginning)}
+	s := &State{isForeign: isForeign, books: map[record.Symbol]*book{b.symbol: b}, holdings: holdings{budget: budget{isDropped: true}}}
+	t := applying{State: s, replay: p}
+	for _, found := range slices.Backward(events) {
+		event := &found[0]
+		if !finding.IsTrade(event) && !finding.IsOrderEvent(event) {
+			continue
+		}
+		t.records, p.at = t.records[:0], event.GlobalSeq
+		for i := range found {
+			if r := &found[i]; t.belongsTo(event, r) {
+				t.records = append(t.records, r)
+			}
+		}
+		slices.SortFunc(t.records, func(a, b *record.Record) int { return cmp.Compare(a.GlobalSeq, b.GlobalSeq) })
+		for i := range slices.Index(t.records, event) + 1 {
+			if err := t.apply(i); err != nil {
+				return nil, err
+			}
 		}
 	}
-	isExchange := false
-	for _, e := range events {
-		b.name = cmp.Or(b.name, e.Instrument)
-		c := change{entry: Entry{book: b, GlobalSeq: e.GlobalSeq, Time: e.Time, TriggerPrice: unstated}, size: unstated, display: unstated, inLots: !e.AsSent, omitsClientText: isExchange}
-		switch body := e.Body.(type) {
-		case *feedpb.Event_Order:
-			isExchange = body.Order.FrozenFee != "" // only it states that
-			apply(c.setOrder(insert, e, body.Order))
-		case *feedpb.Event_Trigger:
-			apply(c.setOrder(trigger, e, body.Trigger))
-		case *feedpb.Event_Amend:
-			c.setEvent(amend, e, body.Amend)
-			c.keepsPriority = body.Amend.KeptPriority
-			apply(&c)
-		case *feedpb.Event_Cancel:
-			c.setEvent(cancel, e, body.Cancel)
-			if isExchange && body.Cancel.Reason == feedpb.CancelReason_CANCEL_REASON_CARRIED {
-				c.step = carry
-			}
-			apply(&c)
-		case *feedpb.Event_Trade:
-			t := body.Trade
-			c.step, c.price, c.size = fill, parse(t.Price), sizeOf(e, t.Quantity, t.Volume)
-			if t.TakerOrderId == id {
-				apply(&c)
-			}
-			if t.MakerOrderId == id {
-				c.takesSlice = isExchange
-				apply(&c)
-			}
-		case *feedpb.Event_TradingState:
-			if body.TradingState.Delisted {
-				c.step = cancel
-				apply(&c)
-				now = nil
-			}
+	return p, nil
+}
+
+// belongsTo is false for the name of another order. A user's engine names only the next record.
+func (s *State) belongsTo(event, r *record.Record) bool {
+	isEarlierName := r.Type == record.TypeOrderNamed && r.GlobalSeq < event.GlobalSeq
+	return !s.isForeign || !isEarlierName || r.GlobalSeq+1 == event.GlobalSeq
+}
+
+func (p *replay) apply(all *orders, c *change) {
+	e := &c.entry
+	id := e.ID
+	if id.Number == 0 || !p.wanted(id.Number, e.GlobalSeq) {
+		return
+	}
+	if id.Text != "" {
+		p.texts[id] = true
+	}
+	old := e.book.find(id.Number)
+	if !all.apply(c) {
+		p.applyUnentered(c)
+		return
+	}
+	next := e.book.find(id.Number)
+	p.lives[beginning{globalSeq: next.GlobalSeq}] = next
+	p.absorb(id.Number, next.Account.Number)
+	if old == nil || old.GlobalSeq == next.GlobalSeq {
+		return
+	}
+	p.ends[old.GlobalSeq] = next.GlobalSeq
+	if old.IsOpen() { // an order ends with the next one that has its id
+		p.lives[beginning{globalSeq: old.GlobalSeq}] = old.after(&change{step: cancel, size: unstated})
+	}
+}
+
+// applyUnentered takes a fill or a cancel. Without an account, it is of the latest order with its id.
+func (p *replay) applyUnentered(c *change) {
+	e := &c.entry
+	for _, at := range slices.Backward(p.unentered[e.ID.Number]) {
+		if o := p.lives[at]; e.Account.Number == 0 || e.Account.Number == o.Account.Number {
+			p.lives[at] = o.after(c)
+			return
 		}
 	}
-	for i := range len(lives) - 1 { // an order ends with the next one that has its id
-		if lives[i].IsOpen() {
-			lives[i] = lives[i].after(&change{step: cancel, size: unstated})
+	o := entered(c)
+	o.Side = c.side
+	at := beginning{e.GlobalSeq, c.role}
+	p.lives[at], p.unentered[e.ID.Number] = o.after(c), append(p.unentered[e.ID.Number], at)
+}
+
+// absorb drops what was named of an order before its entry. Some engines enter only the rest of an order that has traded.
+func (p *replay) absorb(id, account uint64) {
+	for _, at := range p.unentered[id] {
+		if own := p.lives[at].Account.Number; own == account || own == 0 || account == 0 {
+			delete(p.lives, at)
 		}
 	}
-	return (&showing{Viewer: Viewer{All: true}}).orders(lives)
+	delete(p.unentered, id)
 }
 
-func sizeOf(e *feedpb.Event, quantity string, volume int64) Fixed {
-	if e.AsSent {
-		return parse(quantity)
+// describeFill adds what a trade says about one of its orders.
+func (t *applying) describeFill(c *change, r *record.Record) {
+	trade, e := r.TradeExecuted(), &c.entry
+	makerSide, takerSide := record.Side(0), record.Side(0)
+	switch {
+	case trade.TakerSide == record.Buy:
+		makerSide, takerSide = record.Sell, record.Buy
+	case trade.TakerSide == record.Sell, trade.HasNoTaker(t.details.Marks()):
+		makerSide, takerSide = record.Buy, record.Sell
 	}
-	return fixedOf(volume, 0)
-}
-
-// orderEvent is what the bodies of orders, amends and cancels have in common.
-type orderEvent interface {
-	GetOrderId() uint64
-	GetOrderText() string
-	GetAccount() uint64
-	GetAccountText() string
-	GetClientOrderId() uint64
-	GetClientOrderText() string
-	GetSide() feedpb.Side
-	GetOffset() feedpb.Offset
-	GetPrice() string
-	GetQuantity() string
-	GetVolume() int64
-}
-
-func (c *change) setEvent(s step, e *feedpb.Event, body orderEvent) {
-	c.step, c.side, c.price, c.size = s, record.Side(body.GetSide()), parse(body.GetPrice()), sizeOf(e, body.GetQuantity(), body.GetVolume())
-	entry := &c.entry
-	entry.ID, entry.Account = ID{body.GetOrderId(), body.GetOrderText()}, ID{body.GetAccount(), body.GetAccountText()}
-	entry.Client, entry.Offset = ID{body.GetClientOrderId(), body.GetClientOrderText()}, record.Offset(body.GetOffset())
-	entry.Fields, entry.data = record.MakeOwnFields(e.Fields), string(e.Data)
-}
-
-func (c *change) setOrder(s step, e *feedpb.Event, o *feedpb.Order) *change {
-	c.setEvent(s, e, o)
-	entry := &c.entry
-	entry.Kind, entry.TimeInForce, entry.validUntil = record.Kind(o.Kind), record.TimeInForce(o.TimeInForce), o.ValidUntil
-	entry.Trigger, entry.TriggerPrice = record.Trigger(o.Trigger), parse(o.TriggerPrice)
-	if o.Display != 0 || o.DisplayQuantity != "" {
-		c.display = sizeOf(e, o.DisplayQuantity, o.Display)
+	e.Time, e.TriggerPrice = r.Time, unstated
+	if c.role == feedpb.Found_ROLE_MAKER {
+		e.ID.Text, e.Account = t.said(record.TopicMakerOrderText), ID{trade.MakerAccount, t.said(record.TopicMakerAccountText)}
+		c.side, e.Offset = makerSide, trade.MakerOffset
+	} else {
+		e.ID.Text, e.Account = t.said(record.TopicTakerOrderText), ID{trade.TakerAccount, t.said(record.TopicTakerAccountText)}
+		c.side, e.Offset = takerSide, trade.TakerOffset
 	}
-	return c
 }

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"math/big"
 
+	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -57,6 +58,8 @@ type Order struct {
 	IsImmediate bool // it is IOC or FOK
 	IsAmended   bool // by its last event, apart from fills and cancels
 	isFilled    bool // a fill has taken the last of Left
+	isInserted  bool
+	isMixed     bool // it has had both volumes and quantities while the lot counted as 1
 }
 
 // step is what an event does to an order.
@@ -80,10 +83,11 @@ type change struct {
 	entry                Entry // complete only if the step may enter an order
 	price, size, display Fixed
 	side                 record.Side
-	inLots               bool // size and display count lots
-	keepsPriority        bool // of an amend
-	omitsClientText      bool // our exchange states the text of a client's id only when that changes
-	takesSlice           bool // a fill comes off the visible slice of an iceberg of our exchange
+	role                 feedpb.Found_Role // in a fill
+	inLots               bool              // size and display count lots
+	keepsPriority        bool              // of an amend
+	omitsClientText      bool              // our exchange states the text of a client's id only when that changes
+	takesSlice           bool              // a fill comes off the visible slice of an iceberg of our exchange
 }
 
 // IsOpen reports whether the order is in the book, or waits to enter it.
@@ -107,7 +111,7 @@ func (o *Order) after(c *change) *Order {
 	var next *Order
 	switch {
 	case c.step == insert, o == nil && c.step.mayEnter():
-		next = &Order{Entry: new(c.entry), Price: unstated, QueueSeq: c.entry.GlobalSeq, Left: unstated, Display: c.display, size: unstated, InLots: c.inLots || !c.hasSize()}
+		next = entered(c)
 	case o == nil:
 		return nil
 	default:
@@ -125,15 +129,30 @@ func (o *Order) after(c *change) *Order {
 	return next
 }
 
+// entered returns an order just before its first change.
+func entered(c *change) *Order {
+	return &Order{
+		Entry: new(c.entry), Price: unstated, QueueSeq: c.entry.GlobalSeq, Left: unstated, Display: c.display, size: unstated,
+		InLots: c.inLots || !c.hasSize(), isInserted: c.step == insert,
+	}
+}
+
 func (c *change) hasSize() bool { return c.size.IsStated() || c.display.IsStated() }
+
+func (c *change) isWhole() bool { return c.side != 0 && c.price.IsStated() && c.size.IsStated() }
+
+func (o *Order) hasSize() bool {
+	return o.size.IsStated() || o.Display.IsStated() || o.filled != Fixed{}
+}
 
 // inCommonUnit returns the size of a change in the order's unit. The first quantity turns the order's lots into quantities.
 func (o *Order) inCommonUnit(c *change) Fixed {
-	lot := o.book.lot
-	switch {
-	case o.InLots == c.inLots, !c.size.IsStated():
+	if o.InLots == c.inLots || !c.size.IsStated() {
 		return c.size
-	case c.inLots:
+	}
+	lot := o.book.lot
+	o.isMixed = lot == one && o.hasSize()
+	if c.inLots {
 		return c.size.timesLot(lot)
 	}
 	if o.turnover != nil {

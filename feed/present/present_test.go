@@ -1,6 +1,7 @@
 package present
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/big"
@@ -23,10 +24,11 @@ var (
 type script struct {
 	testing.TB
 	*State
+	log *[][]record.Record // the newest last
 }
 
 func newScript(t testing.TB) script {
-	s := script{t, New()}
+	s := script{t, New(), new([][]record.Record)}
 	s.put(record.TypeAccountOpened, func(r *record.Record) { r.AccountOpened().Foreign = 1 })
 	return s
 }
@@ -34,6 +36,9 @@ func newScript(t testing.TB) script {
 func (s script) put(t record.Type, fill func(*record.Record)) {
 	r := &record.Record{Header: record.Header{Type: t, Flags: record.FlagLast, GlobalSeq: s.Through() + 1, Instrument: abc}}
 	fill(r)
+	if _, isTest := s.TB.(*testing.T); isTest {
+		*s.log = append(*s.log, []record.Record{*r})
+	}
 	if err := s.Apply([]*record.Record{r}); err != nil {
 		s.Fatal(err)
 	}
@@ -72,7 +77,45 @@ func (s script) restart() script {
 		s.Fatal(err)
 	}
 	loaded.Index()
-	return script{s.TB, loaded}
+	return script{s.TB, loaded, s.log}
+}
+
+func (s script) events() [][]record.Record {
+	all := slices.Clone(*s.log)
+	slices.Reverse(all)
+	return all
+}
+
+// recall returns the number of searches.
+func (s script) recall() (searches int) {
+	correct, err := s.Recall(s.Context(), func(context.Context, Search) ([][]record.Record, error) {
+		searches++
+		return s.events(), nil
+	})
+	if err != nil {
+		s.Fatal(err)
+	}
+	correct()
+	return searches
+}
+
+// mix enters an order with a quantity of 4, and cancels some lots of it.
+func (s script) mix(id uint64, lots int64) {
+	s.order(record.TypeDecimalOrder, id, 7, record.Buy, 10, 4)
+	s.put(record.TypeDecimalCancel, func(r *record.Record) {
+		b := r.DecimalOrder()
+		b.OrderID, b.InLots = id, 1
+		b.SetNumbers(record.OrderNumbers{Quantity: numberOf(lots)})
+	})
+}
+
+// forgetAll lets as many orders end as are kept.
+func (s script) forgetAll(entry record.Type) {
+	for range dormantMax {
+		id := 1000 + s.Through()
+		s.order(entry, id, 8, record.Buy, 10, 1)
+		s.trade(id, 10, 1)
+	}
 }
 
 func brief(orders []*feedpb.OrderState) string {
@@ -120,20 +163,52 @@ func TestAnAveragePriceSurvivesACheckpoint(t *testing.T) {
 	s.expectOpen(everyone, OpenOrders{Account: "7"}, "1 open: 2 of 5 at 10, 3 for 9.666666666667")
 }
 
-func TestAnAmendBringsBackOnlyARecentOrder(t *testing.T) {
+func TestAnAmendBringsBackAnOrderOfAnyAge(t *testing.T) {
 	s := newScript(t)
-	for id := uint64(1); id <= dormantMax+1; id++ {
-		s.order(record.TypeDecimalOrder, id, 7, record.Buy, 10, 1)
-		s.trade(id, 10, 1)
-		if id == dormantMax {
-			s = s.restart()
-		}
+	s.order(record.TypeDecimalOrder, 1, 7, record.Buy, 10, 1)
+	s.trade(1, 10, 1)
+	s.forgetAll(record.TypeDecimalOrder)
+	s = s.restart()
+	if s.orders.count != dormantMax {
+		t.Errorf("%d orders are kept, want %d", s.orders.count, dormantMax)
 	}
-	s.order(record.TypeDecimalAmend, 2, 0, 0, 0, 5)
 	s.order(record.TypeDecimalAmend, 1, 0, 0, 0, 5)
-	s.expectOpen(everyone, OpenOrders{Account: "7"}, "2 open: 5 of 6 at 10, 1 for 10")
-	if s.orders.count != dormantMax+1 {
-		t.Errorf("%d orders are kept, want %d", s.orders.count, dormantMax+1)
+	s.trade(1, 10, 2)
+	if _, err := s.Depth(abc, 1); !errors.Is(err, ErrUnrecalled) {
+		t.Errorf("before the search: %v", err)
+	}
+	s.recall()
+	s.expectOpen(everyone, OpenOrders{Account: "7"}, "1 open: 3 of 6 at 10, 3 for 10")
+}
+
+func TestAnEngineWithoutInsertsNeedsNoSearch(t *testing.T) {
+	s := newScript(t)
+	s.order(record.TypeDecimalAmend, 1, 7, record.Buy, 10, 1)
+	s.trade(1, 10, 1)
+	s.forgetAll(record.TypeDecimalAmend)
+	s = s.restart()
+	s.order(record.TypeDecimalAmend, 2, 7, record.Buy, 10, 1)
+	if searches := s.recall(); searches != 0 {
+		t.Errorf("%d searches", searches)
+	}
+	s.order(record.TypeDecimalAmend, 1, 0, 0, 0, 5)
+	s.recall()
+	s.expectOpen(everyone, OpenOrders{Account: "7"}, "2 open: 1 of 1 at 10, 0 for ; 1 open: 5 of 6 at 10, 1 for 10")
+}
+
+func TestALateLotCorrectsTheOrdersOrRefusesThem(t *testing.T) {
+	s := newScript(t)
+	s.mix(1, 6)
+	early := s.restart()
+	early.stateLot(early.book(abc), parse("0.5"))
+	early.recall()
+	early.expectOpen(everyone, OpenOrders{Account: "7"}, "1 open: 1 of 4 at 10, 0 for ")
+
+	s.forgetAll(record.TypeDecimalOrder)
+	s = s.restart()
+	s.stateLot(s.book(abc), parse("0.5"))
+	if _, err := s.restart().Depth(abc, 1); !errors.Is(err, ErrLateLot) {
+		t.Errorf("got %v, want a refusal", err)
 	}
 }
 
@@ -206,14 +281,31 @@ func TestADamagedCheckpointIsRefused(t *testing.T) {
 }
 
 func TestLivesEndWithTheNextOrderOfTheirID(t *testing.T) {
-	order := func(kind feedpb.Kind) *feedpb.Event {
-		return &feedpb.Event{Body: &feedpb.Event_Order{Order: &feedpb.Order{OrderId: 1, Side: feedpb.Side_SIDE_BUY, Price: "10", Volume: 4, Kind: kind}}}
+	s := newScript(t)
+	order := func(kind record.Kind) {
+		s.put(record.TypeOrderInsert, func(r *record.Record) {
+			b := r.OrderInsert()
+			b.OrderID, b.Side, b.Price, b.Volume, b.Kind = 1, record.Buy, 5, 8, kind
+		})
 	}
-	trade := func(quantity string) *feedpb.Event {
-		return &feedpb.Event{AsSent: true, Body: &feedpb.Event_Trade{Trade: &feedpb.Trade{MakerOrderId: 1, Price: "9", Quantity: quantity}}}
+	s.trade(1, 9, 7)
+	order(0)
+	s.trade(1, 9, 4)
+	order(0)
+	order(record.Market)
+	s.trade(1, 9, 2)
+	order(0)
+	s.trade(1, 9, 1)
+	lives, _, err := Lives(Terms{Instrument: abc, Tick: 2, Lot: "0.5", IsForeign: true}, s.events(), func(id, _ uint64) bool { return id == 1 })
+	if err != nil {
+		t.Fatal(err)
 	}
-	got := brief(Lives(1, "0.5", []*feedpb.Event{trade("7"), order(0), trade("2"), order(0), order(feedpb.Kind_KIND_MARKET), trade("1"), order(0), trade("0.25")}))
-	const want = "1 filled: 0 of 2 at 10, 2 for 9; 1 cancelled: 0 of 2 at 10, 0 for ; 1 cancelled: 0 of 2 at 10, 1 for 9; 1 open: 1.75 of 2 at 10, 0.25 for 9"
+	var states []*feedpb.OrderState
+	for _, o := range slices.Backward(lives) {
+		states = append(states, o.OrderState)
+	}
+	got := brief(states)
+	const want = "1 filled: 0 of 4 at 10, 4 for 9; 1 cancelled: 0 of 4 at 10, 0 for ; 1 cancelled: 0 of 4 at 10, 2 for 9; 1 open: 3 of 4 at 10, 1 for 9"
 	if got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}

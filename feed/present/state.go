@@ -19,6 +19,9 @@ type State struct {
 	Sequence uint64
 	// Latest is the latest time of the events that have changed anything. Engines' times need not rise.
 	Latest int64
+	// Unentered is the global sequence number of the last event that has named an account's order without an insert, or 0.
+	// The order may also be one that is no longer kept.
+	Unentered uint64
 
 	isForeign     bool   // a user's engine writes the records
 	currency      string // empty until a record states it
@@ -27,6 +30,7 @@ type State struct {
 	books         map[record.Symbol]*book
 	orders        orders
 	holdings      holdings
+	hasLateLot    bool // see ErrLateLot
 
 	details record.Details // of the event that is being applied
 }
@@ -62,10 +66,15 @@ func (e *TooLargeError) Error() string {
 	return fmt.Sprintf("the %s of this cluster have exceeded %d MiB, and are no longer kept: ask SQL's %s", e.part, e.bytesMax>>20, e.remedy)
 }
 
-// CheckOrders returns a TooLargeError if the state lacks its orders.
+// CheckOrders returns a TooLargeError, ErrLateLot or ErrUnrecalled unless the state has all its orders.
 func (s *State) CheckOrders() error {
-	if s.orders.isDropped {
+	switch {
+	case s.hasLateLot:
+		return ErrLateLot
+	case s.orders.isDropped:
 		return &TooLargeError{"open orders and instruments", "orders_at and book_at", s.orders.bytesMax}
+	case len(s.orders.doubts) > 0:
+		return ErrUnrecalled
 	}
 	return nil
 }
@@ -85,10 +94,7 @@ const bookBytes = 400
 func (s *State) keepBounds() {
 	shared := bookBytes * len(s.books)
 	if !s.orders.isDropped && s.orders.bytes+shared > s.orders.bytesMax {
-		s.orders = orders{budget: budget{bytesMax: s.orders.bytesMax, isDropped: true}}
-		for _, b := range s.books {
-			b.orders, b.aliases, b.sides = nil, nil, [2]side{}
-		}
+		s.dropOrders()
 	}
 	if !s.holdings.isDropped && s.holdings.bytes+shared > s.holdings.bytesMax {
 		s.holdings = holdings{budget: budget{bytesMax: s.holdings.bytesMax, isDropped: true}}
@@ -98,6 +104,13 @@ func (s *State) keepBounds() {
 	}
 	if s.keepsNothing() {
 		clear(s.books)
+	}
+}
+
+func (s *State) dropOrders() {
+	s.orders = orders{budget: budget{bytesMax: s.orders.bytesMax, isDropped: true}}
+	for _, b := range s.books {
+		b.orders, b.aliases, b.sides = nil, nil, [2]side{}
 	}
 }
 

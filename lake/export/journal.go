@@ -68,6 +68,9 @@ func (x *Exporter) problem() string {
 	if cause := x.unfinishable.Load(); cause != nil {
 		return "some of the lake's rows cannot be finished: " + firstLine(*cause)
 	}
+	if cause := x.presentFailure.Load(); cause != nil {
+		return "no checkpoint of the present can be written: " + firstLine(*cause)
+	}
 	return ""
 }
 

@@ -10,11 +10,11 @@ import (
 type meters struct {
 	*metrics.Set
 	lagGauges
-	stuck, lastTime, damaged, failing     prometheus.Gauge
-	unfinished, waitsForRoom, scrubbed    prometheus.Gauge
-	records, bytes                        prometheus.Counter
-	commits, retries, failures, compacted prometheus.Counter
-	upkeepFailures, repairs               prometheus.Counter
+	stuck, lastTime, damaged, failing        prometheus.Gauge
+	unfinished, waitsForRoom, scrubbed       prometheus.Gauge
+	records, bytes                           prometheus.Counter
+	commits, retries, failures, compacted    prometheus.Counter
+	upkeepFailures, repairs, presentFailures prometheus.Counter
 }
 
 func newMeters() *meters {
@@ -36,6 +36,7 @@ func newMeters() *meters {
 	m.retries = s.Counter("commit_retries_total", "Attempts to commit that failed, or lost against another writer, and were repeated.")
 	m.failures = s.Counter("failures_total", "Exports that failed in spite of retries.")
 	m.upkeepFailures = s.Counter("upkeep_failures_total", "Compactions, clean-ups and checks of a table that failed, and reports to the journal.")
+	m.presentFailures = s.Counter("present_failures_total", "Attempts to fold the present, or to write its checkpoint, that failed.")
 	m.compacted = s.Counter("compacted_files_total", "Data files that a compaction has replaced by larger ones.")
 	return m
 }

@@ -1,12 +1,16 @@
 package export
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/testkit/wait"
+	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/presents"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/record/lineage"
@@ -46,4 +50,19 @@ func TestAnOldLakeGetsACheckpointOfThePresent(t *testing.T) {
 	if orders == 0 {
 		t.Error("the checkpoint has no order")
 	}
+}
+
+func TestTheStatusSaysWhyNoCheckpointOfThePresentIsWritten(t *testing.T) {
+	long.Scenario(t)
+	s, dir := laketest.StartShards(t, 1), t.TempDir()
+	laketest.Trade(t, s.StartExchange(t), 1)
+	lake := openLake(t, dir)
+	if err := os.WriteFile(filepath.Join(dir, "present"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	start(t, New(Config{Client: s.Client, Lake: lake, PresentEvery: 1, Interval: 10 * time.Millisecond}))
+	wait.Limit(time.Minute).Until(t, "the journal has the reason", func() bool {
+		state, _ := s.Client.Journal(t.Context())
+		return strings.Contains(state.Backup().GetProblem(), "no checkpoint of the present")
+	})
 }

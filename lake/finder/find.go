@@ -28,15 +28,16 @@ const (
 )
 
 var (
-	ofAccount = []string{"account"}
-	ofOrder   = []string{"order_id"}
-	ofOrders  = []string{"maker_order_id", "taker_order_id"}
-	ofTrade   = []string{"trade_id"}
+	ofAccount  = []string{"account"}
+	ofAccounts = []string{"maker_account", "taker_account"}
+	ofOrder    = []string{"order_id"}
+	ofOrders   = []string{"maker_order_id", "taker_order_id"}
+	ofTrade    = []string{"trade_id"}
 )
 
 // sources says where the records of each Sought are. Some of those rows are not wanted, which only their records show.
 var sources = map[finding.Sought][]source{
-	finding.Fills:        {{table: tables.Trades, columns: []string{"maker_account", "taker_account"}}},
+	finding.Fills:        {{table: tables.Trades, columns: ofAccounts}},
 	finding.Trades:       {{table: tables.Trades, columns: ofTrade}, {table: tables.Busts, columns: ofTrade}},
 	finding.MarketTrades: {{table: tables.Trades}},
 	finding.Orders:       {{table: tables.OrderEvents, columns: ofAccount, events: []string{"insert"}}},
@@ -45,6 +46,9 @@ var sources = map[finding.Sought][]source{
 	finding.Order: {
 		{table: tables.OrderEvents, columns: ofOrder}, {table: tables.Trades, columns: ofOrders}, {table: tables.Busts, columns: ofOrders},
 		{table: tables.RejectedRequests, columns: ofOrder}, {table: tables.OtherEvents, columns: ofOrder},
+	},
+	finding.Sequels: {
+		{table: tables.Trades, columns: ofAccounts}, {table: tables.OrderEvents, columns: ofAccount, events: []string{"trigger", "amend", "cancel"}},
 	},
 	finding.Transfers: {
 		{table: tables.CashMovements, columns: ofAccount, events: []string{"deposit", "withdraw"}}, {table: tables.Adjustments, columns: ofAccount},
@@ -72,7 +76,7 @@ func (s *Server) Find(ctx context.Context, req *lakepb.FindRequest) (*lakepb.Fin
 }
 
 // queriesOf returns a query for each id.
-func queriesOf(req *lakepb.FindRequest) (all []*finding.Query, _ error) {
+func queriesOf(req *lakepb.FindRequest) ([]*finding.Query, error) {
 	query := new(storagepb.FindQuery)
 	switch err := proto.Unmarshal(req.Query, query); {
 	case err != nil:
@@ -82,7 +86,12 @@ func queriesOf(req *lakepb.FindRequest) (all []*finding.Query, _ error) {
 	case len(req.MoreIds) >= idsMax:
 		return nil, status.Errorf(codes.InvalidArgument, "more_ids: give fewer than %d", idsMax)
 	}
-	for _, id := range append(req.MoreIds, query.Id) {
+	return queriesFor(query, append(req.MoreIds, query.Id))
+}
+
+// queriesFor changes the query's id.
+func queriesFor(query *storagepb.FindQuery, ids []uint64) (all []*finding.Query, _ error) {
+	for _, id := range ids {
 		query.Id = id
 		q, err := finding.QueryOf(query)
 		if err != nil {

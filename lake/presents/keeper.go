@@ -38,6 +38,7 @@ type Batch struct {
 // what it has missed. So it never holds up the export.
 type Keeper struct {
 	lake       *warehouse.Lake
+	past       present.Past
 	recordsMin uint64
 	log        *slog.Logger
 	offered    chan Batch
@@ -48,8 +49,8 @@ type Keeper struct {
 }
 
 // NewKeeper returns a keeper that leaves at least recordsMin between two checkpoints; 0 for present.CheckpointRecordsMin.
-func NewKeeper(l *warehouse.Lake, recordsMin uint64, log *slog.Logger) *Keeper {
-	return &Keeper{lake: l, recordsMin: cmp.Or(recordsMin, present.CheckpointRecordsMin), log: log, offered: make(chan Batch, 1)}
+func NewKeeper(l *warehouse.Lake, past present.Past, recordsMin uint64, log *slog.Logger) *Keeper {
+	return &Keeper{lake: l, past: past, recordsMin: cmp.Or(recordsMin, present.CheckpointRecordsMin), log: log, offered: make(chan Batch, 1)}
 }
 
 // Offer returns at once. The caller gives up the records. It also offers empty batches, which make up for those that were dropped.
@@ -60,14 +61,17 @@ func (k *Keeper) Offer(b Batch) {
 	}
 }
 
-// Run takes the batches until ctx ends.
-func (k *Keeper) Run(ctx context.Context) {
+// Run takes the batches until ctx ends, and reports how each has ended.
+func (k *Keeper) Run(ctx context.Context, report func(error)) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case b := <-k.offered:
 			err := k.Take(ctx, b)
+			if isPassing := ctx.Err() != nil || errors.Is(err, errOtherHistory); !isPassing {
+				report(err)
+			}
 			if err != nil && ctx.Err() == nil {
 				k.log.Warn("no checkpoint of the present was written; this is tried again", "error", err, "after", retryAfter)
 				sleep.For(ctx, retryAfter)
@@ -171,7 +175,10 @@ func (k *Keeper) storeAfter(ctx context.Context, records uint64) error {
 	if k.state.Through()-k.stored < max(records, uint64(k.state.Size())) {
 		return nil
 	}
-	content := k.state.Checkpoint()
+	content, err := checkpointOf(ctx, k.state, k.past)
+	if err != nil {
+		return err
+	}
 	ctx, cancel := warehouse.WithStallTimeout(ctx, stallMax)
 	defer cancel()
 	if err := k.lake.PutPresent(ctx, storedOf(k.state).name(), content); err != nil {

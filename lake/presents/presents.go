@@ -107,7 +107,7 @@ func newest(ctx context.Context, l *warehouse.Lake, history lineage.Name, throug
 
 // Reaching returns the newest checkpoint of a lake that has a history up to a position. If that ends before least, it folds the lake's
 // later records into it, which may take long. It returns nil if there is none, and least is 0.
-func Reaching(ctx context.Context, l *warehouse.Lake, history lineage.Name, through, least uint64) ([]byte, error) {
+func Reaching(ctx context.Context, l *warehouse.Lake, history lineage.Name, through, least uint64, past present.Past) ([]byte, error) {
 	state, content, err := newest(ctx, l, history, through, func(Stored, error) {})
 	if err != nil || state.Through() >= least {
 		return content, err
@@ -119,6 +119,15 @@ func Reaching(ctx context.Context, l *warehouse.Lake, history lineage.Name, thro
 	if err := catchUp(ctx, state, contents, func() error { return nil }); err != nil {
 		return nil, err
 	}
+	return checkpointOf(ctx, state, past)
+}
+
+func checkpointOf(ctx context.Context, state *present.State, past present.Past) ([]byte, error) {
+	correct, err := state.Recall(ctx, past)
+	if err != nil {
+		return nil, fmt.Errorf("search the earlier events of an order: %w", err)
+	}
+	correct()
 	return state.Checkpoint(), nil
 }
 

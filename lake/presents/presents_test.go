@@ -38,7 +38,7 @@ func ends(t *testing.T, l *warehouse.Lake) (all []uint64) {
 
 func TestARestoreOrDamageLeavesTheEarlierCheckpoint(t *testing.T) {
 	ctx, l, history := t.Context(), must(warehouse.Open(t.Context(), t.TempDir(), warehouse.Options{})), lineage.New(1, 0)
-	k := NewKeeper(l, 10, slog.New(slog.DiscardHandler))
+	k := NewKeeper(l, nil, 10, slog.New(slog.DiscardHandler))
 	for after := uint64(0); after < 20; after += 5 {
 		must(0, k.Take(ctx, marks(history, after, after+5, after+1)))
 	}
@@ -64,7 +64,7 @@ func TestARestoreOrDamageLeavesTheEarlierCheckpoint(t *testing.T) {
 	path, _ := warehouse.LocalPath(l.PresentPath(must(List(ctx, l))[0].name()))
 	must(0, os.Truncate(path, 50))
 	expect(restored, 10)
-	must(0, NewKeeper(l, 10, slog.New(slog.DiscardHandler)).Take(ctx, marks(restored, 10, 20, 1001)))
+	must(0, NewKeeper(l, nil, 10, slog.New(slog.DiscardHandler)).Take(ctx, marks(restored, 10, 20, 1001)))
 	expect(restored, 1010)
 }
 

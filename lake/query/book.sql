@@ -58,6 +58,10 @@ emptied AS (
   ) LEFT JOIN emptied USING (instrument)
   WHERE global_seq > coalesce(began, 0) AND (event <> 'cancel'{{if not .Foreign}} OR reason = 'carried-over'{{end}})
   GROUP BY instrument, order_id
+{{- if and .Checkpoints .Foreign}}
+  HAVING CASE WHEN bool_or(begins) THEN true
+    ELSE internal_begins_order(any_value({{template "checkpoint of orders" .}}), instrument, count(side) > 0 AND count(price) > 0 AND count(size) > 0, internal_key()) END
+{{- end}}
 ), taken AS (
   SELECT instrument, order_id, volume, {{$size}} AS size, {{if .Foreign}}internal_ends_order(event, {{$size}}){{else}}false{{end}} AS ends, global_seq FROM temp.main.stored_order_events WHERE event = 'cancel' AND {{$read}}{{template "after the checkpoint" .}}
   UNION ALL SELECT instrument, maker_order_id, volume, {{$size}}, false, global_seq FROM temp.main.stored_trades WHERE {{$read}}{{template "after the checkpoint" .}}

@@ -36,6 +36,7 @@ const (
 type checkpoint struct {
 	presents.Stored
 	parts map[string]*keptPart // without those that have exceeded their bounds
+	gaps  map[string]present.Gaps
 }
 
 // keptPart is the orders, the money, the assets or the positions of a checkpoint.
@@ -56,7 +57,7 @@ func partOf[T any](rows []*T, columns map[string]func([]byte, *T) []byte) *keptP
 }
 
 func newCheckpoint(stored presents.Stored, s *present.State) *checkpoint {
-	c := &checkpoint{stored, make(map[string]*keptPart)}
+	c := &checkpoint{stored, make(map[string]*keptPart), s.Gaps()}
 	if s.CheckOrders() == nil {
 		c.parts["orders"] = partOf(slices.Collect(s.Orders()), orderColumns)
 	}
@@ -223,11 +224,22 @@ func (r *reading) chooseCheckpoint(fits func(presents.Stored) bool) *checkpoint 
 	return nil
 }
 
+func (r *reading) checkpointAt(through int64) (*checkpoint, error) {
+	c := r.chooseCheckpoint(func(s presents.Stored) bool { return s.Through == uint64(through) })
+	if c == nil {
+		return nil, fmt.Errorf("the checkpoint of the present at record %d has gone: run the statement again", through)
+	}
+	return c, nil
+}
+
 // keptPart returns a part of the checkpoint with an end.
 func (r *reading) keptPart(through int64, name []byte) (*keptPart, error) {
-	c := r.chooseCheckpoint(func(s presents.Stored) bool { return s.Through == uint64(through) })
-	if c == nil || c.parts[string(name)] == nil {
-		return nil, fmt.Errorf("the checkpoint of the present at record %d has gone: run the statement again", through)
+	c, err := r.checkpointAt(through)
+	if err != nil {
+		return nil, err
+	}
+	if c.parts[string(name)] == nil {
+		return nil, fmt.Errorf("the checkpoint of the present at record %d has no %.40q", through, name)
 	}
 	return c.parts[string(name)], nil
 }
@@ -263,7 +275,7 @@ func (e *Engine) checkpointEnds(arguments []Vector, rows int, out bindings.Vecto
 			continue
 		}
 		c := r.chooseCheckpoint(func(s presents.Stored) bool { return microsOf(s.Latest) <= At[int64](times, row) })
-		if c != nil && c.parts[string(parts.Bytes(row))] != nil {
+		if c != nil && r.hasPart(c, string(parts.Bytes(row))) {
 			results[row] = int64(c.Through)
 		}
 	}

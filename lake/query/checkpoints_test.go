@@ -22,6 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
+	lakefinder "github.com/countinghouse/countinghouse/lake/finder"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/presents"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -29,7 +30,6 @@ import (
 	"github.com/countinghouse/countinghouse/record/lineage"
 	shardhistory "github.com/countinghouse/countinghouse/recorder/history"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
 	"github.com/countinghouse/countinghouse/storagenode/clusters"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -56,17 +56,18 @@ func newFolding(t *testing.T, shards *client.Client) *folding {
 }
 
 // export leaves a checkpoint at the lake's end. Each keeper is a restart, which begins from the last checkpoint and reads the lake.
-func (f *folding) export() {
-	through := must(export.New(export.Config{Client: f.shards, Lake: f.lake}).Once(f.t.Context()))
+func (f *folding) export() (through uint64) {
+	through = must(export.New(export.Config{Client: f.shards, Lake: f.lake}).Once(f.t.Context()))
 	keepPresent(f.t, f.lake, presents.Batch{After: through, Through: through})
 	kept := &f.shortened.engine.listed[0].checkpoints
 	kept.listed = time.Time{}
+	return through
 }
 
 // keepPresent writes a checkpoint at the end of a batch.
 func keepPresent(t *testing.T, lake *warehouse.Lake, b presents.Batch) {
 	b.History = must(lake.State(t.Context())).History
-	must(0, presents.NewKeeper(lake, 1, noLog).Take(t.Context(), b))
+	must(0, presents.NewKeeper(lake, lakefinder.PastOf(lake), 1, noLog).Take(t.Context(), b))
 	if all := must(presents.List(t.Context(), lake)); len(all) == 0 || all[0].Through != b.Through {
 		t.Fatalf("the batch ends at %d, and the lake has the checkpoints %v", b.Through, all)
 	}
@@ -131,8 +132,41 @@ var holdingCalls = []string{"balances_at(%s)", "assets_at(%s)", "positions_at(%s
 func (f *folding) checkFold(instruments []string) {
 	f.t.Helper()
 	must(shardhistory.Of(f.shards).Follow(f.state.Through()).Read(f.t.Context(), func(t shardhistory.Transactions) error { return f.state.Apply(t.Records) }))
+	if f.state.CheckOrders() != nil {
+		must(export.New(export.Config{Client: f.shards, Lake: f.lake}).Once(f.t.Context()))
+		must(f.state.Recall(f.t.Context(), lakefinder.PastOf(f.lake)))()
+	}
 	loaded := must(present.Parse(f.state.Checkpoint()))
 	loaded.Index()
+	f.checkAnswers(instruments, answersOf(f.state), answersOf(loaded))
+}
+
+// answering answers questions about the present.
+type answering struct {
+	whole *feedpb.PresentPart
+	open  func(account string) []*feedpb.OrderState
+	depth func(instrument string) *feedpb.DepthResponse
+}
+
+func answersOf(state *present.State) answering {
+	all, whole := present.Viewer{All: true}, new(feedpb.PresentPart)
+	must(0, must(state.Snapshot(all)).Parts(func(part *feedpb.PresentPart) error {
+		proto.Merge(whole, part)
+		return nil
+	}))
+	return answering{
+		whole: whole,
+		open: func(account string) []*feedpb.OrderState {
+			return must(state.OpenOrders(all, &present.OpenOrders{Account: account}))
+		},
+		depth: func(name string) *feedpb.DepthResponse {
+			return must(state.Depth(must(record.PublishedSymbol(name)), 5000))
+		},
+	}
+}
+
+func (f *folding) checkAnswers(instruments []string, all ...answering) {
+	f.t.Helper()
 	const ofOrders = `select instrument, order_id::text, account::text, client_order_id::text, side, price, remaining_quantity, kind, time_in_force, trigger_price, waits, global_seq, queue_seq, time
 		from orders_at(waiting := true)`
 	answers := map[string][]string{}
@@ -142,15 +176,15 @@ func (f *folding) checkFold(instruments []string) {
 		}
 		return answers[query]
 	}
-	for _, state := range []*present.State{f.state, loaded} {
-		orders, listed, balances, positions := linesOf(state)
+	for _, a := range all {
+		orders, listed, balances, positions := a.lines()
 		f.same("the orders", orders, sql(ofOrders))
 		f.same("the accounts' orders", listed, sql(ofOrders))
 		f.same("the positions", positions, sql("select account::text, instrument, long, short, realised, fees from positions_at()"))
 		f.same("the balances", balances, sql(fmt.Sprintf(`select account::text, %s, balance from balances_at() where balance <> 0
 			union all select account::text, asset, balance from assets_at() where asset <> %[1]s and balance <> 0`, quote(f.currency()))))
 		for _, name := range instruments {
-			depth := must(state.Depth(must(record.PublishedSymbol(name)), 5000))
+			depth := a.depth(name)
 			var levels []string
 			for side, all := range map[string][]*feedpb.DepthLevel{"buy": depth.Bids, "sell": depth.Asks} {
 				for _, l := range all {
@@ -174,29 +208,29 @@ func numberIn(text string) any {
 	return row{"n": text}.number("n")
 }
 
-func linesOf(state *present.State) (orders, listed, balances, positions []string) {
-	all := present.Viewer{All: true}
+func (a answering) lines() (orders, listed, balances, positions []string) {
 	ofOrder := func(o *feedpb.OrderState) string {
 		return lineOf(o.Instrument, o.OrderId, orNull(o.Account), orNull(o.ClientOrderId), word(record.Side(o.Side)), numberIn(o.Price), numberIn(o.RemainingQuantity), word(record.Kind(o.Kind)),
 			word(record.TimeInForce(o.TimeInForce)), numberIn(o.TriggerPrice), o.Status == present.Waiting, o.GlobalSeq, orNull(o.QueueSeq), time.Unix(0, o.Time))
 	}
 	accounts := map[string]bool{}
-	must(0, must(state.Snapshot(all)).Parts(func(part *feedpb.PresentPart) error {
-		for _, o := range part.Orders {
-			orders, accounts[o.Account] = append(orders, ofOrder(o)), true
+	for _, o := range a.whole.Orders {
+		orders, accounts[o.Account] = append(orders, ofOrder(o)), true
+		if o.Account == "" { // no list has it
+			listed = append(listed, ofOrder(o))
 		}
-		for _, b := range part.Balances {
-			if b.Total != "" && b.Total != "0" {
-				balances = append(balances, lineOf(b.Account, b.Asset, numberIn(b.Total)))
-			}
+	}
+	for _, b := range a.whole.Balances {
+		if b.Total != "" && b.Total != "0" {
+			balances = append(balances, lineOf(b.Account, b.Asset, numberIn(b.Total)))
 		}
-		for _, p := range part.Positions {
-			positions = append(positions, lineOf(p.Account, p.Instrument, numberIn(p.Long), numberIn(p.Short), numberIn(p.Realised), numberIn(p.Fees)))
-		}
-		return nil
-	}))
+	}
+	for _, p := range a.whole.Positions {
+		positions = append(positions, lineOf(p.Account, p.Instrument, numberIn(p.Long), numberIn(p.Short), numberIn(p.Realised), numberIn(p.Fees)))
+	}
+	delete(accounts, "")
 	for account := range accounts {
-		for _, o := range must(state.OpenOrders(all, &present.OpenOrders{Account: account})) {
+		for _, o := range a.open(account) {
 			listed = append(listed, ofOrder(o))
 		}
 	}
@@ -210,10 +244,8 @@ func TestThePresentOfAnotherEngineIsThatOfSQL(t *testing.T) {
 		Rand: rand.New(rand.NewPCG(1, 114)), t: t, minor: ch.MustDecimal("0.01"), details: true,
 		pairs: make(map[string]ch.Pair), clock: time.Date(2025, 3, 5, 12, 0, 0, 0, time.UTC),
 	}
-	e.w = must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20, Currency: currency, MinorUnit: e.minor}))
-	defer e.w.Close()
-	shards := must(client.New(must((&mapfile.File{Path: e.w.Shards()}).Read()), client.Options{}))
-	defer shards.Close()
+	w, shards := writerAlone(t)
+	e.w = w
 	e.list(ch.Pair{Instrument: "A", Tick: ch.MustDecimal("5"), Lot: ch.MustDecimal("0.5")})
 	e.list(ch.Pair{Instrument: changing, Tick: ch.MustDecimal("0.5")})
 	f, book := newFolding(t, shards), "book_at('"+changing+"', %s)"
@@ -327,7 +359,7 @@ func TestThePresentIsWholeWhereverTheRecordsLie(t *testing.T) {
 		return nil
 	}))
 
-	v.trimThrough(t, v.middle)
+	trimTo(t, v.shards.Client, v.lake, v.middle)
 	check("without a checkpoint", lookupsInShards(t, shards, lakeServer))
 	keepPresent(t, v.lake, presents.Batch{Through: v.middle, Records: records[:v.middle]})
 	check("from a checkpoint", lookupsInShards(t, shards, lakeServer))

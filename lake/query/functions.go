@@ -40,6 +40,7 @@ func (e *Engine) defineFunctions() error {
 		{linkFunction, []*Type{bigintType, bigintType, textType, textType, bigintType, textType}, bigintType, e.linkedNumbers},
 		{"internal_undoes", []*Type{bigintType, textType}, &Type{ID: bindings.TypeBoolean}, e.undoAny},
 		{"internal_checkpoint_end", []*Type{momentType, textType, textType}, bigintType, e.checkpointEnds},
+		{"internal_begins_order", []*Type{bigintType, textType, {ID: bindings.TypeBoolean}, textType}, &Type{ID: bindings.TypeBoolean}, e.beginOrders},
 		{"internal_kept_rows", []*Type{bigintType, textType, textType}, bigintType, e.keptRows},
 		{"internal_kept_value", []*Type{bigintType, textType, textType, bigintType, textType}, textType, e.keptValues},
 		{"internal_unpacked", []*Type{textType, textType}, &Type{ID: bindings.TypeBlob}, unpacked},

@@ -27,6 +27,7 @@ import (
 	ch "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/feed"
 	"github.com/countinghouse/countinghouse/feed/lakepb"
+	"github.com/countinghouse/countinghouse/feed/present"
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
@@ -38,6 +39,7 @@ import (
 	"github.com/countinghouse/countinghouse/lake/trim"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -235,10 +237,24 @@ func inSQL(q feed.Question) string {
 	case q.Lookup == feed.Transfers:
 		return "select global_seq, amount, asset from asset_entries where event <> 'balance' and " + is("account", id) + where + " order by 1 desc"
 	case q.Lookup == feed.OrderStates && q.Order+q.ClientOrder == "":
-		return "select global_seq, instrument from orders where " + is("account", id) + where + " order by 1 desc"
+		return fmt.Sprintf(begunOrders, present.Number(id), where)
 	}
 	return ""
 }
+
+// begunOrders selects the first event of each order of an account. That is an insert; or the first amend or trigger of an id; or
+// the first trade or cancel of an order that nothing enters.
+const begunOrders = `with named as (
+	select global_seq, time, instrument, order_id, account, event::text as event from stored.order_events
+	union select global_seq, time, instrument, maker_order_id, maker_account, 'trade' from stored.trades
+	union select global_seq, time, instrument, taker_order_id, taker_account, 'trade' from stored.trades
+), entered as (
+	select instrument, order_id, min(global_seq) as entry, arg_min(account, global_seq) as owner from named where event not in ('trade', 'cancel') group by all
+), marked as (
+	select *, global_seq = min(global_seq) over (partition by instrument, order_id, account) as is_first from named left join entered using (instrument, order_id)
+)
+select global_seq, instrument from marked where order_id <> 0 and account = %d%s
+and (event = 'insert' or global_seq = entry or is_first and (entry is null or global_seq < entry and owner not in (0, account)))`
 
 // asRows returns what inSQL selects of an answer. SQL leaves out the trades that were undone.
 func asRows(page *feedpb.Page) (rows []string) {
@@ -317,10 +333,10 @@ func (z *quiz) checkSQL(t *testing.T, s *Session) {
 	}
 }
 
-// trimThrough trims the journal up to a position, and then the shards as far as they can be.
-func (v *trader) trimThrough(t *testing.T, position uint64) {
-	must(v.shards.Client.TrimJournal(t.Context(), &storagepb.JournalTrimRequest{Through: position}))
-	x, trimmed := trim.New(trim.Config{Client: v.shards.Client, Lake: v.lake, KeepHot: time.Hour, Log: noLog}), 0
+// trimTo trims the journal up to a position, and then the shards as far as they can be.
+func trimTo(t *testing.T, shards *client.Client, lake *warehouse.Lake, position uint64) {
+	must(shards.TrimJournal(t.Context(), &storagepb.JournalTrimRequest{Through: position}))
+	x, trimmed := trim.New(trim.Config{Client: shards, Lake: lake, KeepHot: time.Hour, Log: noLog}), 0
 	for must(x.Once(t.Context(), time.Now().Add(48*time.Hour))) != 0 {
 		trimmed++
 	}
@@ -340,7 +356,7 @@ func TestLookupsAreWholeWhereverTheRecordsLie(t *testing.T) {
 			z.checkSQL(t, openEngine(t, Config{Lake: v.lake}))
 
 			contents := must(readback.Load(t.Context(), v.lake))
-			v.trimThrough(t, v.middle)
+			trimTo(t, v.shards.Client, v.lake, v.middle)
 			z.check(t, "with half of the records trimmed", lookupsInShards(t, shards, lakeServer))
 			z.check(t, "in a cluster that has ended", lookupsInList(t, lakeServer, fmt.Sprintf("{name: old, lake: %q}", v.lake.Root())))
 

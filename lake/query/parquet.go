@@ -31,13 +31,17 @@ func (e *Engine) WriteParquet(ctx context.Context, query, path string) (rows int
 	if err != nil {
 		return 0, err
 	}
+	return withRecall(&s.window, func() (int64, error) { return s.writeParquet(ctx, query, path) })
+}
+
+func (s *Session) writeParquet(ctx context.Context, query, path string) (rows int64, _ error) {
 	end, err := s.begin(ctx, query)
 	if err != nil {
 		return 0, err
 	}
 	defer end()
 	// DuckDB may write only to the engine's directory.
-	made := filepath.Join(e.dir, "answer.parquet")
+	made := filepath.Join(s.engine.dir, "answer.parquet")
 	defer os.Remove(made) //nolint:errcheck // it is gone if all went well
 	query = strings.TrimRight(strings.TrimSpace(query), ";")
 	if query, err = s.withColumnNames(ctx, query); err != nil {

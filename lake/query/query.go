@@ -64,13 +64,15 @@ func (s *Session) Query(ctx context.Context, query string, args ...any) (*sql.Ro
 	if query, err = s.ready(ctx, tokens); err != nil {
 		return nil, err
 	}
-	end, err := s.begin(ctx, query)
-	if err != nil {
-		return nil, err
-	}
-	defer end() // duckdb-go collects all rows at once
-	rows, err := s.conn.QueryContext(ctx, query, args...)
-	return rows, translated(err)
+	return withRecall(&s.window, func() (*sql.Rows, error) {
+		end, err := s.begin(ctx, query)
+		if err != nil {
+			return nil, err
+		}
+		defer end() // duckdb-go collects all rows at once
+		rows, err := s.conn.QueryContext(ctx, query, args...)
+		return rows, translated(err)
+	})
 }
 
 // open makes the session see the newest cuts that a query needs. It returns the query with the names of the session's views.

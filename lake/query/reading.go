@@ -19,6 +19,7 @@ type reading struct {
 	// underived leaves out the derived columns, and so lets DuckDB read finished and unfinished files together.
 	underived bool
 	chosen    chosen
+	recalling *recalling
 
 	*progress
 }
@@ -28,7 +29,7 @@ func (w *window) resetReadings(ctx context.Context, planning bool) (readings []*
 	w.progress.rows.Store(0)
 	w.progress.rowsDone.Store(0)
 	for _, c := range w.seen {
-		r := &reading{ctx: ctx, cut: c, planning: planning, progress: w.progress}
+		r := &reading{ctx: ctx, cut: c, planning: planning, recalling: w.recalling, progress: w.progress}
 		w.engine.readings.Store(w.keyOf(c), r)
 		readings = append(readings, r)
 	}

@@ -390,13 +390,15 @@ func (c *Conn) RunAt(ctx context.Context, at *Pinned, s *Statement, args []*stri
 	if text, err = c.runnable(ctx, text, args); err != nil {
 		return nil, err
 	}
-	fetching, cancel := context.WithCancel(ctx)
-	end, err := c.begin(fetching, text, args...)
-	r := &Result{conn: c, ctx: ctx, cancel: cancel, end: end}
-	if err == nil {
-		err = r.run(text, args)
-	}
-	r, err = r.started(err)
+	r, err := withRecall(&c.window, func() (*Result, error) {
+		fetching, cancel := context.WithCancel(ctx)
+		end, err := c.begin(fetching, text, args...)
+		r := &Result{conn: c, ctx: ctx, cancel: cancel, end: end}
+		if err == nil {
+			err = r.run(text, args)
+		}
+		return r.started(err)
+	})
 	if err == nil {
 		s.name(r.Columns)
 	}

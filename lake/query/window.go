@@ -9,19 +9,20 @@ import (
 
 // window holds the cuts that a connection sees, and defines over them the tables and views that its statements name.
 type window struct {
-	engine   *Engine
-	exec     func(ctx context.Context, statement string) error                 // runs a statement on the connection
-	text     func(ctx context.Context, query, argument string) (string, error) // runs a query whose result is one text
-	seen     []*cut                                                            // one for each cluster that the last statement needed
-	defined  map[string]*definition                                            // by name
-	key      string                                                            // other connections cannot guess it; see keyOf
-	zone     *time.Location
-	progress *progress
-	outline  *outline // of the common view, once it is needed
+	engine    *Engine
+	exec      func(ctx context.Context, statement string) error                 // runs a statement on the connection
+	text      func(ctx context.Context, query, argument string) (string, error) // runs a query whose result is one text
+	seen      []*cut                                                            // one for each cluster that the last statement needed
+	defined   map[string]*definition                                            // by name
+	key       string                                                            // other connections cannot guess it; see keyOf
+	zone      *time.Location
+	progress  *progress
+	recalling *recalling
+	outline   *outline // of the common view, once it is needed
 }
 
 func (e *Engine) newWindow() window {
-	return window{engine: e, key: rand.Text(), zone: e.zone, defined: make(map[string]*definition), progress: new(progress)}
+	return window{engine: e, key: rand.Text(), zone: e.zone, defined: make(map[string]*definition), progress: new(progress), recalling: new(recalling)}
 }
 
 // keyOf returns the key in Engine.readings of what the connection reads of a cut's cluster.

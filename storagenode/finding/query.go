@@ -28,6 +28,7 @@ const (
 	Stops        = storagepb.Sought_SOUGHT_STOPS
 	Money        = storagepb.Sought_SOUGHT_MONEY
 	Busts        = storagepb.Sought_SOUGHT_BUSTS
+	Sequels      = storagepb.Sought_SOUGHT_SEQUELS
 )
 
 // soughts describes each Sought.
@@ -47,6 +48,7 @@ var soughts = [...]struct {
 	Stops:        {[]Kind{AccountStops}, record.AccountID, false},
 	Money:        {[]Kind{AccountFills, AccountTotals, AccountTransfers}, record.AccountID, true},
 	Busts:        {[]Kind{Bust}, 0, false},
+	Sequels:      {[]Kind{AccountFills, AccountRest}, record.AccountID, false},
 }
 
 // LimitMax keeps an answer below 32 MiB, even if each event and its bust have all the fields that they may.
@@ -174,6 +176,8 @@ func (q *Query) Wants(r *record.Record) bool {
 		return false
 	case q.Sought == ClientOrder: // its key is a hash
 		return r.OrderInsert().Account == q.ID
+	case q.Sought == Sequels:
+		return IsTrade(r) || IsOrderEvent(r)
 	case q.Sought == Order:
 		isBustOfImport := IsBust(r) && r.TradeExecuted().TradeID == 0 // see BustKey
 		return !isBustOfImport && r.Type != record.TypeOrderNamed
@@ -184,6 +188,16 @@ func (q *Query) Wants(r *record.Record) bool {
 // IsTrade reports whether r is a trade, in ticks or as sent.
 func IsTrade(r *record.Record) bool {
 	return r.Type == record.TypeTradeExecuted || r.Type == record.TypeDecimalTrade
+}
+
+// IsOrderEvent reports whether r is an order's insert, trigger, amend or cancel, in ticks or as sent.
+func IsOrderEvent(r *record.Record) bool {
+	switch r.Type {
+	case record.TypeOrderInsert, record.TypeOrderTriggered, record.TypeOrderAmend, record.TypeOrderCancel,
+		record.TypeDecimalOrder, record.TypeDecimalTrigger, record.TypeDecimalAmend, record.TypeDecimalCancel:
+		return true
+	}
+	return false
 }
 
 // IsBust is IsTrade for busts.

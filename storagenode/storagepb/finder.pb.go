@@ -50,6 +50,8 @@ const (
 	Sought_SOUGHT_MONEY Sought = 10
 	// The busts with a trade id. The bust of an import has none, and is found by its trade's position.
 	Sought_SOUGHT_BUSTS Sought = 11
+	// The trades, triggers, amends and cancels that name an account.
+	Sought_SOUGHT_SEQUELS Sought = 12
 )
 
 // Enum value maps for Sought.
@@ -67,6 +69,7 @@ var (
 		9:  "SOUGHT_STOPS",
 		10: "SOUGHT_MONEY",
 		11: "SOUGHT_BUSTS",
+		12: "SOUGHT_SEQUELS",
 	}
 	Sought_value = map[string]int32{
 		"SOUGHT_UNSPECIFIED":  0,
@@ -81,6 +84,7 @@ var (
 		"SOUGHT_STOPS":        9,
 		"SOUGHT_MONEY":        10,
 		"SOUGHT_BUSTS":        11,
+		"SOUGHT_SEQUELS":      12,
 	}
 )
 
@@ -684,7 +688,7 @@ const file_storagenode_storagepb_finder_proto_rawDesc = "" +
 	"\aceiling\x18\a \x01(\x04R\aceiling\">\n" +
 	"\fEventRecords\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\fR\arecords\x12\x14\n" +
-	"\x05sizes\x18\x02 \x03(\rR\x05sizes*\xf9\x01\n" +
+	"\x05sizes\x18\x02 \x03(\rR\x05sizes*\x8d\x02\n" +
 	"\x06Sought\x12\x16\n" +
 	"\x12SOUGHT_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fSOUGHT_FILLS\x10\x01\x12\x11\n" +
@@ -698,7 +702,8 @@ const file_storagenode_storagepb_finder_proto_rawDesc = "" +
 	"\fSOUGHT_STOPS\x10\t\x12\x10\n" +
 	"\fSOUGHT_MONEY\x10\n" +
 	"\x12\x10\n" +
-	"\fSOUGHT_BUSTS\x10\v2_\n" +
+	"\fSOUGHT_BUSTS\x10\v\x12\x12\n" +
+	"\x0eSOUGHT_SEQUELS\x10\f2_\n" +
 	"\x06Finder\x12U\n" +
 	"\x04Find\x12%.countinghouse.storage.v1.FindRequest\x1a&.countinghouse.storage.v1.FindResponseB>Z<github.com/countinghouse/countinghouse/storagenode/storagepbb\x06proto3"
 

@@ -116,7 +116,7 @@ func (h *History) addEvent(sym record.Symbol) {
 
 // Query returns a random query.
 func (h *History) Query() *storagepb.FindQuery {
-	soughts := []storagepb.Sought{fills, trades, order, orders, clientOrder, transfers, market, stops, money, busts}
+	soughts := []storagepb.Sought{fills, trades, order, orders, clientOrder, transfers, market, stops, money, busts, sequels}
 	q := &storagepb.FindQuery{Sought: soughts[h.Dice.IntN(len(soughts))], Id: h.id(accounts), Limit: 1 + h.Dice.Uint32N(100), OldestFirst: h.Dice.IntN(3) == 0}
 	if q.Sought == market || h.Dice.IntN(3) == 0 {
 		q.Instrument = h.Streams[h.Dice.IntN(len(h.Streams))].String()
@@ -143,6 +143,7 @@ const (
 	stops       = storagepb.Sought_SOUGHT_STOPS
 	money       = storagepb.Sought_SOUGHT_MONEY
 	busts       = storagepb.Sought_SOUGHT_BUSTS
+	sequels     = storagepb.Sought_SOUGHT_SEQUELS
 )
 
 func isTrade(r *record.Record) bool {
@@ -175,6 +176,8 @@ func isSought(q *storagepb.FindQuery, r *record.Record) bool {
 		return isOfAccount && r.Type == record.TypeOrderInsert && r.OrderInsert().Trigger != 0
 	case money:
 		return isOfAccount && (isTrade(r) || isBust || isTransfer || r.Type == record.TypeAccountUpdate)
+	case sequels:
+		return isOfAccount && (isTrade(r) || r.Type == record.TypeOrderCancel)
 	case busts:
 		return isBust && t.TradeID == q.Id || isOfImport && t.MakerOrderID == q.Id
 	}
