@@ -3,12 +3,18 @@
 package countinghouse_test
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"strings"
 	"testing"
 
+	"google.golang.org/grpc"
+
 	"github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/feed"
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
+	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 type orderLookup = countinghouse.OrderLookup
@@ -25,6 +31,22 @@ func newOwnOrders(t *testing.T) ownOrders {
 	succeed(t, err)
 	t.Cleanup(func() { w.Close() })
 	return ownOrders{t, w, openLookups(t, countinghouse.LookupOptions{Shards: w.Shards()})}
+}
+
+// lookupsOf asks a server that takes each caller for a participant's trader.
+func (v ownOrders) lookupsOf(participant string) *countinghouse.Lookups {
+	shards, err := client.LoadMap(v.w.Shards())
+	succeed(v.T, err)
+	storage, err := client.New(shards, client.Options{})
+	succeed(v.T, err)
+	v.Cleanup(func() { storage.Close() })
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	succeed(v.T, err)
+	calls := grpc.NewServer()
+	feed.NewServer(feed.Source{Storage: storage}, func(context.Context) (feed.Viewer, error) { return feed.Viewer{Participant: participant}, nil }).Register(calls)
+	go calls.Serve(listener)
+	v.Cleanup(calls.Stop)
+	return openLookups(v.T, countinghouse.LookupOptions{Servers: []string{listener.Addr().String()}})
 }
 
 func (v ownOrders) publish(entries ...countinghouse.Entry) {
@@ -99,6 +121,31 @@ func TestAnOrdersStateHasTheEventsUnderBothFormsOfItsID(t *testing.T) {
 	for _, q := range []orderLookup{{ID: "a"}, {ID: "91"}, {Account: "7", ClientOrderID: "my-a"}} {
 		v.expect(q, a)
 	}
+}
+
+func TestAnOrderIsFoundByTheClientIDOfAnAmendWithoutAnAccount(t *testing.T) {
+	v, number := newOwnOrders(t), countinghouse.MustDecimal
+	for id := uint64(1); id <= 2; id++ {
+		v.publish(countinghouse.Order{Instrument: "A", ID: id, ClientOrderText: "first", Account: 6 + id, Side: countinghouse.Sell, Price: number("5"), Quantity: number("3")})
+		v.publish(countinghouse.Amend{Instrument: "A", OrderID: id, ClientOrderText: "second", Price: number("6")})
+	}
+	v.expect(orderLookup{Account: "7", ClientOrderID: "second"}, `1 sell "open" 0`)
+	v.expect(orderLookup{Account: "9", ClientOrderID: "second"}, "")
+}
+
+func TestATraderGetsTheOrdersThatOutlastTheOpeningOfItsAccount(t *testing.T) {
+	v, number := newOwnOrders(t), countinghouse.MustDecimal
+	for id := uint64(1); id <= 3; id++ {
+		v.publish(countinghouse.Order{Instrument: "A", ID: id, AccountText: "al", Side: countinghouse.Sell, Price: number("5"), Quantity: number("3")})
+	}
+	v.publish(countinghouse.Cancel{Instrument: "A", OrderID: 1})
+	v.publish(countinghouse.Account{IDText: "al", Participant: "acme"})
+	v.publish(countinghouse.Trade{
+		Instrument: "A", ID: 1, Price: number("5"), Quantity: number("3"), TakerSide: countinghouse.Buy, MakerOrderID: 2, MakerAccountText: "al", TakerOrderID: 4, TakerAccount: 9,
+	})
+	v.l = v.lookupsOf("acme")
+	v.expect(orderLookup{Account: "al"}, `3 sell "open" 0; 2 sell "filled" 3`)
+	v.expect(orderLookup{ID: "4"}, "")
 }
 
 func TestAnAmendBringsBackAnOrderThatEndedLongAgo(t *testing.T) {

@@ -24,7 +24,7 @@ const (
 type OrderState struct {
 	ID, Account, ClientOrderID string
 	Instrument                 string
-	Status                     string // empty if your own engine has left out the side, price or quantity that would tell
+	Status                     string // empty if your own engine has left out the insert, side, price or quantity that would tell
 	Side                       Side
 	Price                      Decimal
 

@@ -53,7 +53,7 @@ func TestAnEngineRestartsFromThePresent(t *testing.T) {
 	iceberg, stop := order("b", "bob"), order("c", "carol")
 	iceberg.DisplayQuantity, iceberg.Fields, iceberg.Data = number("2"), countinghouse.FieldsOf(map[string]string{"tier": "vip"}), "\xff"
 	stop.Trigger, stop.TriggerPrice = countinghouse.Fall, number("1")
-	succeed(t, w.Publish(1, order("a", "alice"), iceberg, stop))
+	succeed(t, w.Publish(1, order("a", "alice"), iceberg, stop, countinghouse.Balance{AccountText: "alice", Asset: "BTC", Total: number("1")}))
 	succeed(t, w.Publish(7,
 		countinghouse.Amend{Instrument: name, OrderText: "a", Quantity: number("6")},
 		countinghouse.Trade{Instrument: name, ID: 1, Price: number("1.5"), Quantity: number("0.5"), TakerSide: countinghouse.Buy, MakerOrderID: 99, MakerOrderText: "b"},
@@ -61,7 +61,7 @@ func TestAnEngineRestartsFromThePresent(t *testing.T) {
 	))
 	succeed(t, w.WaitDurable(t.Context()))
 
-	p := expectPresent(t, l, "^bob open sell 4.5 at 1.5; carol waiting sell 5 at 1.5; alice open sell 6 at 1.5; 5 has 12345678901234567890.000000000000000001 BTC$")
+	p := expectPresent(t, l, "^bob open sell 4.5 at 1.5; carol waiting sell 5 at 1.5; 5 open sell 6 at 1.5; 5 has 12345678901234567890.000000000000000001 BTC$")
 	if first := p.Orders[0]; p.Sequence != 7 || first.Fields != iceberg.Fields || first.Data != iceberg.Data || first.Instrument != name || first.IDText != "b" {
 		t.Errorf("after transaction %d, the first order is %+v", p.Sequence, first)
 	}
@@ -94,9 +94,10 @@ func TestThePresentOfTheExchange(t *testing.T) {
 	expectPresent(t, l, both)
 
 	for path, want := range map[string]string{
-		"holdings?account=7": `^200 .*"asset":"CNY".*"instrument":"IF2501","long":"0","short":"1"`, "holdings?account=nobody": `^200 .*"balances":\[\]`,
+		"holdings?account=7": `^200 .*"asset":"CNY".*"instrument":"IF2501","long":"0","short":"1"`, "holdings?accountText=nobody": `^200 .*"balances":\[\]`,
 		"depth?instrument=IF2501&limit=1": `^200 .*"bids":\[\],"asks":\[{"price":"3950.2","quantity":"1"[^}]*}\]`, "order-states?account=7&open=true": `^200 .*"price":"3950.2"`,
-		"present":  `^200 .*"sequence":"0","after":"\d+-.*"orders":\[{.*},{.*}\],"balances":\[{.*"positions":\[{`,
+		"present":                          `^200 .*"sequence":"0","after":"\d+-.*"orders":\[{.*},{.*}\],"balances":\[{.*"positions":\[{`,
+		"fills?account=7&until=9999-12-31": `^200 .*"price":"3900`, "holdings?account=7&accountText=7": "^400 ",
 		"holdings": "^400 ", "holdings?account=7&limit=1": "^400 ", "holdings?account=7&account=8": "^400 ", "holdings?account=7&clusters=a": "^400 ", "present?account=7": "^400 ",
 		"depth": "^400 ", "depth?instrument=IF2501&limit=5001": "^400 ", "depth?instrument=IF2501&limit=x": "^400 ", "depth?instrument=IF2510": "^404 ",
 	} {

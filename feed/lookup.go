@@ -91,6 +91,7 @@ type sheet struct {
 	entries  []entry
 	next     rank   // 0 if nothing is older
 	omission string // see feedpb.Page
+	isByTime bool   // the entries are sorted by time, and next is the rank of the one before the next page
 }
 
 // cut leaves the first n entries.
@@ -176,6 +177,8 @@ func (l *looking) fill(ctx context.Context) error {
 		return l.addOpenOrders(ctx)
 	case l.q.Lookup == OrderStates:
 		searchOn = l.addOrders
+	case l.q.subject() == marketTrades && l.isOfImports():
+		return l.addImportedTrades(ctx)
 	}
 	for range searchesMax {
 		if err := searchOn(ctx); err != nil {
@@ -246,6 +249,23 @@ func (l *looking) addEvents(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	return l.addHits(ctx, h)
+}
+
+// addImportedTrades adds a market's trades by their times, because files are imported in any order.
+func (l *looking) addImportedTrades(ctx context.Context) error {
+	h, err := l.findInLake(ctx, &lakeSearch{query: l.query(), byTime: true})
+	if err != nil {
+		return err
+	}
+	l.next, l.isByTime = newest, true
+	err = l.addHits(ctx, h)
+	slices.SortStableFunc(l.entries, func(a, b entry) int { return cmp.Compare(b.time, a.time) })
+	return err
+}
+
+// addHits adds those below next, and lowers that.
+func (l *looking) addHits(ctx context.Context, h *hits) error {
 	events, err := l.convert(ctx, h.events, l.Viewer)
 	if err != nil {
 		return err

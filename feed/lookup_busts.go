@@ -200,9 +200,9 @@ func (l *looking) addTwinKeys(ctx context.Context, n *namesakes, events [][]reco
 	return nil
 }
 
-// indexOf returns the place of an event among some, the newest first, or -1.
-func indexOf(events [][]record.Record, globalSeq uint64) int {
-	i, found := slices.BinarySearchFunc(events, globalSeq, func(rs []record.Record, sought uint64) int { return cmp.Compare(sought, rs[0].GlobalSeq) })
+// index returns the place of an event, or -1.
+func (n *namesakes) index(globalSeq uint64) int {
+	i, found := slices.BinarySearchFunc(n.events, globalSeq, func(rs []record.Record, sought uint64) int { return cmp.Compare(sought, rs[0].GlobalSeq) })
 	if !found {
 		return -1
 	}
@@ -236,7 +236,7 @@ func (l *looking) pairNamesakes(ctx context.Context, n *namesakes, p pairing) er
 			continue
 		}
 		isDoubtful = isDoubtful || mayMeanUnseen // later busts choose among what this one leaves
-		trade := all[indexOf(all, best.GlobalSeq)][0].TradeExecuted()
+		trade := all[n.index(best.GlobalSeq)][0].TradeExecuted()
 		f := referent{maker: trade.MakerAccount, taker: trade.TakerAccount, isUnknown: isDoubtful}
 		if !isDoubtful {
 			f.undoes = best.GlobalSeq

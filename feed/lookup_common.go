@@ -222,9 +222,13 @@ func joinShares(shares []*share, limit int) *feedpb.Page {
 	}
 	var next, omissions []string
 	for _, s := range shares {
-		if s.taken > 0 {
+		switch {
+		case s.taken > 0:
 			s.cut(s.taken)
-		} else if len(s.entries) > 0 { // events that have come since are not for the next page
+		case len(s.entries) == 0:
+		case s.isByTime:
+			s.next = s.before
+		default: // events that have come since are not for the next page
 			s.next = s.entries[0].rank + 1
 		}
 		if s.next != 0 {

@@ -133,6 +133,7 @@ type lakeSearch struct {
 	query   *storagepb.FindQuery
 	moreIDs []uint64
 	through uint64
+	byTime  bool
 }
 
 func (l *looking) findInLake(ctx context.Context, search *lakeSearch) (*hits, error) {
@@ -143,7 +144,7 @@ func (l *looking) findInLake(ctx context.Context, search *lakeSearch) (*hits, er
 	var answer *lakepb.FindResponse
 	found := new(storagepb.Findings)
 	err = l.callLake(ctx, func(ctx context.Context, lake lakepb.LakeClient, name *lakepb.LakeName) (err error) {
-		answer, err = lake.Find(ctx, &lakepb.FindRequest{Lake: name, Query: query, MoreIds: search.moreIDs, Through: search.through})
+		answer, err = lake.Find(ctx, &lakepb.FindRequest{Lake: name, Query: query, MoreIds: search.moreIDs, Through: search.through, ByTime: search.byTime})
 		if err != nil {
 			return err
 		}

@@ -25,11 +25,10 @@ var errTooManyEvents = status.Errorf(codes.FailedPrecondition, "the orders of th
 // orderKey names an order, and all others that have had its id.
 type orderKey = tradeKey
 
-// life is an order, with the records of the event that has begun it.
+// life is an order that a lookup has found.
 type life struct {
 	present.Life
 	instrument record.Symbol
-	entered    []record.Record
 	doubt      doubt // why its events under a number may be missing
 }
 
@@ -100,7 +99,7 @@ func (f *folding) fold(ctx context.Context, instrument record.Symbol, events [][
 		f.addTwin(orderKey{instrument, other.number}, f.after[orderKey{instrument, id.Number}])
 	}
 	for _, o := range lives {
-		f.lives = append(f.lives, life{o, instrument, events[indexOf(events, o.GlobalSeq)], doubts[o.ID]})
+		f.lives = append(f.lives, life{o, instrument, doubts[o.ID]})
 	}
 	return nil
 }

@@ -256,7 +256,7 @@ func (l *looking) checkOwner(ctx context.Context, account, twin uint64) error {
 		since, err = l.since(ctx, twin, never)
 	}
 	if err == nil && since == never {
-		return status.Errorf(codes.PermissionDenied, "%d is not an account of your participant", account)
+		return status.Errorf(codes.PermissionDenied, "%.80q is not an account of your participant", l.q.spelled())
 	}
 	return err
 }

@@ -99,7 +99,7 @@ func (l *looking) findNamedOrders(ctx context.Context) (_ []life, floor uint64, 
 }
 
 func (l *looking) findClientsOrders(ctx context.Context, query *storagepb.FindQuery) (_ []life, floor uint64, _ error) {
-	after, stated := map[orderKey]uint64{}, map[orderKey][]uint64{}
+	after, stated := map[orderKey]uint64{}, map[orderKey][]*record.OrderInsert{}
 	events, err := l.seekClientID(ctx, query)
 	if err != nil {
 		return nil, 0, err
@@ -107,13 +107,15 @@ func (l *looking) findClientsOrders(ctx context.Context, query *storagepb.FindQu
 	for _, rs := range events {
 		r := rs[0].OrderInsert()
 		key := orderKey{r.Instrument, r.OrderID}
-		after[key], stated[key] = 0, append(stated[key], r.GlobalSeq)
+		after[key], stated[key] = 0, append(stated[key], r)
 	}
 	lives, err := l.livesOf(ctx, after)
 	lacksIt := func(o life) bool {
 		ofText := orderKey{o.instrument, record.TextID(o.ID.Text)}
-		isDuring := func(at uint64) bool { return o.GlobalSeq <= at && (o.Ends == 0 || at < o.Ends) }
-		return !slices.ContainsFunc(stated[o.key()], isDuring) && !slices.ContainsFunc(stated[ofText], isDuring)
+		return !slices.ContainsFunc(slices.Concat(stated[o.key()], stated[ofText]), func(r *record.OrderInsert) bool {
+			isOfOrder := o.GlobalSeq <= r.GlobalSeq && r.GlobalSeq <= o.Last
+			return isOfOrder && l.isOwn(cmp.Or(r.Account, o.Owner.Number))
+		})
 	}
 	return slices.DeleteFunc(lives, lacksIt), 0, err
 }
@@ -123,32 +125,24 @@ func (l *looking) seekAll(ctx context.Context, query *storagepb.FindQuery) ([][]
 	return allPages(query, func() (*hits, error) { return l.seek(ctx, query) })
 }
 
-// keepVisible leaves a trader the orders whose first events its feed has.
+// keepVisible leaves a trader the orders of its accounts, but for those that ended before their account was opened.
 func (l *looking) keepVisible(ctx context.Context, lives []life) (visible []life, _ error) {
 	if l.All {
 		return lives, nil
 	}
 	for _, o := range lives {
-		shown, err := l.shown(ctx, [][]record.Record{o.entered}, l.Viewer)
+		if o.Owner.Number == 0 {
+			continue
+		}
+		since, err := l.since(ctx, o.Owner.Number, never)
 		if err != nil {
 			return nil, err
 		}
-		if shown[0].shows(o.Role) {
+		if since != never && (since <= o.Last || o.isOpen()) {
 			visible = append(visible, o)
 		}
 	}
 	return visible, nil
-}
-
-// shows takes no role for an event that is no trade.
-func (v view) shows(role feedpb.Found_Role) bool {
-	switch role {
-	case feedpb.Found_ROLE_MAKER:
-		return v.maker
-	case feedpb.Found_ROLE_TAKER:
-		return v.taker
-	}
-	return v.isShown
 }
 
 func (o *life) isOpen() bool { return o.Status == present.Open || o.Status == present.Waiting }
@@ -181,7 +175,7 @@ func (l *looking) confirmOpen(ctx context.Context, lives []life) error {
 		return err
 	}
 	for _, o := range absent {
-		if likeExchange(o.entered[0].Type) == record.TypeOrderInsert {
+		if o.IsInserted {
 			after[o.key()] = o.GlobalSeq - 1
 		}
 	}

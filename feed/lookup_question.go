@@ -2,10 +2,12 @@ package feed
 
 import (
 	"cmp"
+	"math"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -43,7 +45,7 @@ var lookups = [...]struct {
 	OrderStates: {"order_states", feedpb.Lookups_OrderStates_FullMethodName, "GET /v1/order-states", []string{"account", "accountText", "orderId", "clientOrderId", "open", "instrument"}},
 
 	// These are no lists, and have requests of their own.
-	Holdings: {"holdings", feedpb.Lookups_Holdings_FullMethodName, "GET /v1/holdings", []string{"account"}},
+	Holdings: {"holdings", feedpb.Lookups_Holdings_FullMethodName, "GET /v1/holdings", []string{"account", "accountText"}},
 	Depth:    {"depth", feedpb.Lookups_Depth_FullMethodName, "GET /v1/depth", []string{"instrument", "limit"}},
 	Present:  {"present", feedpb.Lookups_Present_FullMethodName, PresentPattern, nil},
 }
@@ -118,7 +120,7 @@ func (q *Question) check() error {
 	case s == orderByID && (q.hasID() || q.ClientOrder != ""):
 		return refuse("orderId: give it without account and clientOrderId")
 	case q.Open && s != openOrders:
-		return refuse("open: give it only with account")
+		return refuse("open: give it with account, and without orderId and clientOrderId")
 	case q.Lookup == OrderStates && s != orderByID && !q.hasID():
 		return refuse("give account, perhaps with clientOrderId, or give orderId")
 	case s != marketTrades && s != orderByID && (q.ID == 0) == (q.Text == ""):
@@ -263,6 +265,9 @@ const nanosMin = 1e17
 func parseMoment(parameter, text string) (int64, error) {
 	if isTime(text) {
 		t, err := parseTime(text)
+		if t.After(time.Unix(0, math.MaxInt64)) { // such as 9999-12-31, for no end
+			return math.MaxInt64, nil
+		}
 		if err != nil {
 			return 0, status.Errorf(codes.InvalidArgument, "%s: %s", parameter, status.Convert(err).Message())
 		}

@@ -45,8 +45,11 @@ func parametersOf(l Lookup, r *http.Request) (query url.Values, clusters []strin
 func (s *Server) serveHoldings(w http.ResponseWriter, r *http.Request) {
 	query, clusters, err := parametersOf(Holdings, r)
 	var answer *feedpb.HoldingsResponse
+	if query.Has("account") && query.Has("accountText") {
+		err = status.Error(codes.InvalidArgument, "give either account or accountText")
+	}
 	if err == nil {
-		answer, err = s.holdings(r.Context(), &feedpb.HoldingsRequest{Account: query.Get("account"), Clusters: clusters})
+		answer, err = s.holdings(r.Context(), &feedpb.HoldingsRequest{Account: query.Get("account") + query.Get("accountText"), Clusters: clusters})
 	}
 	sendJSON(w, answer, err, feedwire.AppendHoldingsResponseJSON)
 }

@@ -1275,7 +1275,7 @@ func (x *Answer) GetResponse() []byte {
 // Page is a part of a lookup's answer. Nothing was found only if all its fields are empty.
 type Page struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The newest first, by global_seq. The common feed merges its clusters by time.
+	// The newest first, by global_seq; a market's imported trades by time. The common feed merges its clusters by time.
 	Found []*Found `protobuf:"bytes,1,rep,name=found,proto3" json:"found,omitempty"`
 	// If set, pass it as before for the older events. A long search may end a page early, even without an event.
 	Next string `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
@@ -1534,7 +1534,7 @@ type OrderState struct {
 	// Of filled_quantity, rounded to 12 decimals. Empty without a fill.
 	AveragePrice string `protobuf:"bytes,10,opt,name=average_price,json=averagePrice,proto3" json:"average_price,omitempty"`
 	// "open" in the book; "waiting" for its trigger, or for the next trading day; "filled"; or "cancelled", also for the rest of a market,
-	// IOC or FOK order. Empty if your own engine has left out the side, price or quantity that would tell.
+	// IOC or FOK order. Empty if your own engine has left out the insert, side, price or quantity that would tell.
 	Status string `protobuf:"bytes,11,opt,name=status,proto3" json:"status,omitempty"`
 	// Of the event that entered the order.
 	Time      int64  `protobuf:"varint,12,opt,name=time,proto3" json:"time,omitempty"`

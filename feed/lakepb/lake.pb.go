@@ -87,7 +87,10 @@ type FindRequest struct {
 	// The search also finds the events of these ids.
 	MoreIds []uint64 `protobuf:"varint,3,rep,packed,name=more_ids,json=moreIds,proto3" json:"more_ids,omitempty"`
 	// The lake must be complete up to here, and is searched no further. 0 for all that it has.
-	Through       uint64 `protobuf:"varint,4,opt,name=through,proto3" json:"through,omitempty"`
+	Through uint64 `protobuf:"varint,4,opt,name=through,proto3" json:"through,omitempty"`
+	// For a market's trades: find those with the latest times. The query's before is then a trade that they precede by time, and
+	// then by global sequence number. The answer has no floor: it is the last if it is short.
+	ByTime        bool `protobuf:"varint,5,opt,name=by_time,json=byTime,proto3" json:"by_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -148,6 +151,13 @@ func (x *FindRequest) GetThrough() uint64 {
 		return x.Through
 	}
 	return 0
+}
+
+func (x *FindRequest) GetByTime() bool {
+	if x != nil {
+		return x.ByTime
+	}
+	return false
 }
 
 type FindResponse struct {
@@ -498,12 +508,13 @@ const file_feed_lakepb_lake_proto_rawDesc = "" +
 	"\x16feed/lakepb/lake.proto\x12\x15countinghouse.lake.v1\">\n" +
 	"\bLakeName\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x18\n" +
-	"\ahistory\x18\x02 \x01(\tR\ahistory\"\x8d\x01\n" +
+	"\ahistory\x18\x02 \x01(\tR\ahistory\"\xa6\x01\n" +
 	"\vFindRequest\x123\n" +
 	"\x04lake\x18\x01 \x01(\v2\x1f.countinghouse.lake.v1.LakeNameR\x04lake\x12\x14\n" +
 	"\x05query\x18\x02 \x01(\fR\x05query\x12\x19\n" +
 	"\bmore_ids\x18\x03 \x03(\x04R\amoreIds\x12\x18\n" +
-	"\athrough\x18\x04 \x01(\x04R\athrough\"{\n" +
+	"\athrough\x18\x04 \x01(\x04R\athrough\x12\x17\n" +
+	"\aby_time\x18\x05 \x01(\bR\x06byTime\"{\n" +
 	"\fFindResponse\x12\x1a\n" +
 	"\bfindings\x18\x01 \x01(\fR\bfindings\x12\x18\n" +
 	"\athrough\x18\x02 \x01(\x04R\athrough\x12\x18\n" +

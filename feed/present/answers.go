@@ -46,7 +46,22 @@ func (s *State) shows(v Viewer, account uint64) bool {
 		return true
 	}
 	a := s.holdings.accounts[account]
+	if a == nil || !a.isOpened {
+		a = s.holdings.accounts[s.holdings.numberOf(account)]
+	}
 	return a != nil && a.isOpened && a.owner.String() == v.Participant
+}
+
+// numbered returns an order with its account's number, if the engine has given that since.
+func (s *State) numbered(o *Order) *Order {
+	number := s.holdings.numberOf(o.Account.Number)
+	if number == o.Account.Number {
+		return o
+	}
+	o = new(*o)
+	o.Entry = new(*o.Entry)
+	o.Account.Number = number
+	return o
 }
 
 // numbersOf returns the numbers under which records have an account, as far as a viewer sees them.
@@ -55,7 +70,7 @@ func (s *State) numbersOf(v Viewer, account string) ([]uint64, error) {
 		return nil, err
 	}
 	own := Number(account)
-	twins := s.holdings.twins[own]
+	twins := slices.Concat(s.holdings.numbers[own], s.holdings.texts[own])
 	numbers := slices.DeleteFunc(append([]uint64{own}, twins...), func(n uint64) bool { return !s.shows(v, n) })
 	switch {
 	case len(numbers) == 0:
@@ -98,6 +113,9 @@ func (s *State) OpenOrders(v Viewer, q *OpenOrders) ([]*feedpb.OrderState, error
 	if len(numbers) > 1 {
 		slices.SortFunc(found, func(a, b *Order) int { return cmp.Compare(b.GlobalSeq, a.GlobalSeq) })
 		found = found[:min(limit, len(found))]
+		for i, o := range found {
+			found[i] = s.numbered(o)
+		}
 	}
 	return (&showing{Viewer: v}).orders(found), nil
 }
@@ -127,7 +145,7 @@ func (s *State) OpenOrder(instrument record.Symbol, id uint64) *feedpb.OrderStat
 	if o == nil || !o.IsOpen() {
 		return nil
 	}
-	return (&showing{Viewer: Viewer{All: true}}).orders([]*Order{o})[0]
+	return (&showing{Viewer: Viewer{All: true}}).orders([]*Order{s.numbered(o)})[0]
 }
 
 // appendHeld appends the balances that were stated, and the positions that are not closed.
@@ -149,14 +167,19 @@ func (a *holder) appendHeld(balances []Balance, positions []Position) ([]Balance
 	return balances, positions
 }
 
-// Holdings returns an account's balances and positions. Of twins that both have one, it returns the later.
+// Holdings returns an account's balances and positions.
 func (s *State) Holdings(v Viewer, account string) (*feedpb.HoldingsResponse, error) {
 	numbers, err := s.numbersOf(v, account)
 	if err != nil {
 		return nil, err
 	}
-	var balances []Balance
-	var positions []Position
+	balances, positions := s.heldBy(numbers)
+	show := showing{Viewer: v, isForeign: s.isForeign}
+	return &feedpb.HoldingsResponse{Balances: show.balances(balances), Positions: show.positions(positions)}, nil
+}
+
+// heldBy takes the numbers of one account. Of twins that both have a balance or a position, it returns the later.
+func (s *State) heldBy(numbers []uint64) (balances []Balance, positions []Position) {
 	for _, n := range numbers {
 		if a := s.holdings.accounts[n]; a != nil {
 			balances, positions = a.appendHeld(balances, positions)
@@ -168,8 +191,13 @@ func (s *State) Holdings(v Viewer, account string) (*feedpb.HoldingsResponse, er
 	balances = slices.CompactFunc(balances, func(a, b Balance) bool { return a.Asset == b.Asset })
 	positions = slices.DeleteFunc(positions, func(p Position) bool { return s.hasLater(&p, numbers) })
 	slices.SortFunc(positions, func(a, b Position) int { return cmp.Compare(a.book.name, b.book.name) })
-	show := showing{Viewer: v, isForeign: s.isForeign}
-	return &feedpb.HoldingsResponse{Balances: show.balances(balances), Positions: show.positions(positions)}, nil
+	for i := range balances {
+		balances[i].Account.Number = s.holdings.numberOf(balances[i].Account.Number)
+	}
+	for i := range positions {
+		positions[i].Account.Number = s.holdings.numberOf(positions[i].Account.Number)
+	}
+	return balances, positions
 }
 
 // hasLater reports whether one of some accounts has a later update of a position's instrument.
@@ -214,13 +242,22 @@ func (s *State) Snapshot(v Viewer) (*Snapshot, error) {
 	}
 	for o := range s.Orders() {
 		if o.dormant == 0 && s.shows(v, o.Account.Number) {
-			p.orders = append(p.orders, o)
+			p.orders = append(p.orders, s.numbered(o))
 		}
 	}
+	twins := make(map[uint64][]uint64) // by the number
 	for _, account := range slices.Sorted(maps.Keys(s.holdings.accounts)) {
-		if s.shows(v, account) {
+		switch number := s.holdings.numberOf(account); {
+		case !s.shows(v, account):
+		case s.holdings.texts[number] != nil:
+			twins[number] = append(twins[number], account)
+		default:
 			p.balances, p.positions = s.holdings.accounts[account].appendHeld(p.balances, p.positions)
 		}
+	}
+	for _, number := range slices.Sorted(maps.Keys(twins)) {
+		balances, positions := s.heldBy(twins[number])
+		p.balances, p.positions = append(p.balances, balances...), append(p.positions, positions...)
 	}
 	return p, nil
 }

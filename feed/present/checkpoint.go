@@ -313,11 +313,9 @@ func (c *codec) holdings(s *State) {
 		a.isOpened, a.owner = true, owner
 	})
 	var links []*[2]uint64
-	for one, others := range h.twins {
-		for _, other := range others {
-			if one < other {
-				links = append(links, &[2]uint64{one, other})
-			}
+	for ofText, numbers := range h.numbers {
+		for _, number := range numbers {
+			links = append(links, &[2]uint64{number, ofText})
 		}
 	}
 	list(c, links, func(l *[2]uint64) {

@@ -55,7 +55,7 @@ type holdings struct {
 	budget
 	accounts map[uint64]*holder
 	// An account may be given both as a number and as a text. The number and the text's record.TextID are then twins.
-	twins map[uint64][]uint64
+	numbers, texts map[uint64][]uint64 // by the text's, and by the number
 }
 
 func (h *holdings) holder(account uint64) *holder {
@@ -69,11 +69,19 @@ func (h *holdings) holder(account uint64) *holder {
 }
 
 func (h *holdings) link(number, ofText uint64) {
-	if number == ofText || h.isDropped || slices.Contains(h.twins[ofText], number) {
+	if number == ofText || h.isDropped || slices.Contains(h.numbers[ofText], number) {
 		return
 	}
-	h.twins[ofText], h.twins[number] = append(h.twins[ofText], number), append(h.twins[number], ofText)
+	h.numbers[ofText], h.texts[number] = append(h.numbers[ofText], number), append(h.texts[number], ofText)
 	h.bytes += holdingBytes
+}
+
+// numberOf returns the one number that the engine has given with an account's text. Any other account keeps its own.
+func (h *holdings) numberOf(account uint64) uint64 {
+	if numbers := h.numbers[account]; len(numbers) == 1 && record.IsHash(account) {
+		return numbers[0]
+	}
+	return account
 }
 
 // named keeps the highest of the texts that events have given an account, as SQL does.

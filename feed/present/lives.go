@@ -28,9 +28,10 @@ type Wanted func(id, globalSeq uint64) bool
 // Life is one of the orders that have had an id.
 type Life struct {
 	*feedpb.OrderState
-	ID, Owner ID
-	Role      feedpb.Found_Role // the order's part in its first event, if that is a trade
-	Ends      uint64            // where the next order with its id begins, or 0
+	ID, Owner  ID
+	Role       feedpb.Found_Role // the order's part in its first event, if that is a trade
+	Last       uint64            // the global sequence number of its last event
+	IsInserted bool
 }
 
 // Lives folds the events of one instrument. They come the newest first, each as in storagepb.EventRecords. It returns the orders,
@@ -54,7 +55,7 @@ func Lives(terms Terms, events [][]record.Record, wanted Wanted) (lives []Life, 
 		orders[i] = p.lives[at]
 	}
 	for i, state := range (&showing{Viewer: Viewer{All: true}}).orders(orders) {
-		lives = append(lives, Life{state, orders[i].ID, orders[i].Account, begins[i].role, p.ends[orders[i].GlobalSeq]})
+		lives = append(lives, Life{state, orders[i].ID, orders[i].Account, begins[i].role, p.lasts[begins[i]], orders[i].isInserted})
 	}
 	return lives, slices.Collect(maps.Keys(p.texts)), nil
 }
@@ -70,7 +71,7 @@ type replay struct {
 	wanted Wanted
 	at     uint64 // the global sequence number of the present event
 	lives  map[beginning]*Order
-	ends   map[uint64]uint64 // see Life.Ends; by the entry's global sequence number
+	lasts  map[beginning]uint64 // see Life.Last
 	texts  map[ID]bool
 	// unentered has the orders that no event has entered so far, by their ids. One id has one for each account.
 	unentered map[uint64][]beginning
@@ -78,7 +79,7 @@ type replay struct {
 
 // replayed leaves the last order of each id in the book, which must have none.
 func replayed(b *book, isForeign bool, events [][]record.Record, wanted Wanted) (*replay, error) {
-	p := &replay{wanted, 0, make(map[beginning]*Order), make(map[uint64]uint64), make(map[ID]bool), make(map[uint64][]beginning)}
+	p := &replay{wanted, 0, make(map[beginning]*Order), make(map[beginning]uint64), make(map[ID]bool), make(map[uint64][]beginning)}
 	s := &State{isForeign: isForeign, books: map[record.Symbol]*book{b.symbol: b}, holdings: holdings{budget: budget{isDropped: true}}}
 	t := applying{State: s, replay: p}
 	for _, found := range slices.Backward(events) {
@@ -123,13 +124,9 @@ func (p *replay) apply(all *orders, c *change) {
 		return
 	}
 	next := e.book.find(id.Number)
-	p.lives[beginning{globalSeq: next.GlobalSeq}] = next
+	p.put(beginning{globalSeq: next.GlobalSeq}, next)
 	p.absorb(id.Number, next.Account.Number)
-	if old == nil || old.GlobalSeq == next.GlobalSeq {
-		return
-	}
-	p.ends[old.GlobalSeq] = next.GlobalSeq
-	if old.IsOpen() { // an order ends with the next one that has its id
+	if isReplaced := old != nil && old.GlobalSeq != next.GlobalSeq; isReplaced && old.IsOpen() { // an order ends with the next one that has its id
 		p.lives[beginning{globalSeq: old.GlobalSeq}] = old.after(&change{step: cancel, size: unstated})
 	}
 }
@@ -139,15 +136,18 @@ func (p *replay) applyUnentered(c *change) {
 	e := &c.entry
 	for _, at := range slices.Backward(p.unentered[e.ID.Number]) {
 		if o := p.lives[at]; e.Account.Number == 0 || e.Account.Number == o.Account.Number {
-			p.lives[at] = o.after(c)
+			p.put(at, o.after(c))
 			return
 		}
 	}
 	o := entered(c)
 	o.Side = c.side
 	at := beginning{e.GlobalSeq, c.role}
-	p.lives[at], p.unentered[e.ID.Number] = o.after(c), append(p.unentered[e.ID.Number], at)
+	p.put(at, o.after(c))
+	p.unentered[e.ID.Number] = append(p.unentered[e.ID.Number], at)
 }
+
+func (p *replay) put(at beginning, o *Order) { p.lives[at], p.lasts[at] = o, p.at }
 
 // absorb drops what was named of an order before its entry. Some engines enter only the rest of an order that has traded.
 func (p *replay) absorb(id, account uint64) {

@@ -39,8 +39,10 @@ type State struct {
 func New() *State {
 	return &State{
 		Latest: math.MinInt64, decimals: make(map[record.Symbol]uint8), books: make(map[record.Symbol]*book),
-		orders:   orders{budget: budget{bytesMax: ordersBytesMax}},
-		holdings: holdings{budget: budget{bytesMax: holdingsBytesMax}, accounts: make(map[uint64]*holder), twins: make(map[uint64][]uint64)},
+		orders: orders{budget: budget{bytesMax: ordersBytesMax}},
+		holdings: holdings{
+			budget: budget{bytesMax: holdingsBytesMax}, accounts: make(map[uint64]*holder), numbers: make(map[uint64][]uint64), texts: make(map[uint64][]uint64),
+		},
 	}
 }
 

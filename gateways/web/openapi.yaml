@@ -2417,7 +2417,7 @@ components:
                     type: string
                     description: |-
                         "open" in the book; "waiting" for its trigger, or for the next trading day; "filled"; or "cancelled", also for the rest of a market,
-                         IOC or FOK order. Empty if your own engine has left out the side, price or quantity that would tell.
+                         IOC or FOK order. Empty if your own engine has left out the insert, side, price or quantity that would tell.
                 time:
                     type: string
                     description: Of the event that entered the order.
@@ -2518,7 +2518,7 @@ components:
                     type: array
                     items:
                         $ref: '#/components/schemas/FeedFound'
-                    description: The newest first, by global_seq. The common feed merges its clusters by time.
+                    description: The newest first, by global_seq; a market's imported trades by time. The common feed merges its clusters by time.
                 next:
                     type: string
                     description: If set, pass it as before for the older events. A long search may end a page early, even without an event.

@@ -64,7 +64,11 @@ func (s *Server) Find(ctx context.Context, req *lakepb.FindRequest) (*lakepb.Fin
 	}
 	var out *lakepb.FindResponse
 	err = s.read(ctx, need{name: req.Lake, through: req.Through}, func(r *reading) error {
-		found, err := newSearch(r, queries).run(ctx)
+		run := (*search).run
+		if req.ByTime {
+			run = (*search).runByTime
+		}
+		found, err := run(newSearch(r, queries), ctx)
 		if err != nil {
 			return err
 		}
@@ -83,6 +87,8 @@ func queriesOf(req *lakepb.FindRequest) ([]*finding.Query, error) {
 		return nil, status.Errorf(codes.InvalidArgument, "query: %v", err)
 	case sources[query.Sought] == nil, query.OldestFirst:
 		return nil, status.Errorf(codes.InvalidArgument, "query: this server cannot search a lake for %v in that order: upgrade it", query.Sought)
+	case req.ByTime && query.Sought != finding.MarketTrades:
+		return nil, status.Error(codes.InvalidArgument, "by_time: give it only for a market's trades")
 	case len(req.MoreIds) >= idsMax:
 		return nil, status.Errorf(codes.InvalidArgument, "more_ids: give fewer than %d", idsMax)
 	}
@@ -116,7 +122,7 @@ type search struct {
 }
 
 func newSearch(r *reading, queries []*finding.Query) *search {
-	s := &search{reading: r, Query: queries[0], queries: queries, ids: map[uint64]bool{}, ends: time.Now().Add(searchFor)}
+	s := &search{reading: r, Query: new(*queries[0]), queries: queries, ids: map[uint64]bool{}, ends: time.Now().Add(searchFor)}
 	for _, q := range queries {
 		s.ids[cmp.Or(q.ClientOrderID, q.ID)] = true
 	}

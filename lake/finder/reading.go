@@ -3,6 +3,7 @@ package finder
 import (
 	"cmp"
 	"context"
+	"iter"
 	"maps"
 	"slices"
 
@@ -57,28 +58,38 @@ func (s *scan) mayBeIn(f *warehouse.File, from source) bool {
 
 // each yields the wanted rows, in no exact order. The newest files come first.
 func (r *reading) each(ctx context.Context, s *scan, yield func(place)) error {
-	overlaps := func(first, last uint64) bool { return first <= r.through && s.overlaps(first, min(last, r.through)) }
-	wanted := func(f *warehouse.File) bool {
-		isAdmitted := f.Rows > 0 && overlaps(f.First, f.Last) && (s.admits == nil || s.admits(f))
-		return isAdmitted && slices.ContainsFunc(s.sources, func(from source) bool { return s.mayBeIn(f, from) })
-	}
-	for f, err := range r.manifests.NewestFirst(ctx, wanted) {
+	for f, err := range r.filesOf(ctx, s) {
 		if err != nil {
 			return err
 		}
 		if s.skips != nil && s.skips(&f) {
 			continue
 		}
-		from := s.sources[slices.IndexFunc(s.sources, func(from source) bool { return from.table == f.Table() })]
-		sought := &tables.Sought{Columns: from.columns, IDs: s.ids, Events: from.events, Overlaps: overlaps}
-		err = r.files.use(ctx, r.Lake, f, func(in *tables.Searchable) error {
-			return in.Search(sought, func(h tables.Hit) { yield(place{h, &f}) })
-		})
-		if err != nil {
+		if err := r.eachIn(ctx, &f, s, yield); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (r *reading) reaches(s *scan, first, last uint64) bool {
+	return first <= r.through && s.overlaps(first, min(last, r.through))
+}
+
+// filesOf yields the files that may have wanted rows, the newest first.
+func (r *reading) filesOf(ctx context.Context, s *scan) iter.Seq2[warehouse.File, error] {
+	return r.manifests.NewestFirst(ctx, func(f *warehouse.File) bool {
+		isAdmitted := f.Rows > 0 && r.reaches(s, f.First, f.Last) && (s.admits == nil || s.admits(f))
+		return isAdmitted && slices.ContainsFunc(s.sources, func(from source) bool { return s.mayBeIn(f, from) })
+	})
+}
+
+func (r *reading) eachIn(ctx context.Context, f *warehouse.File, s *scan, yield func(place)) error {
+	from := s.sources[slices.IndexFunc(s.sources, func(from source) bool { return from.table == f.Table() })]
+	sought := &tables.Sought{Columns: from.columns, IDs: s.ids, Events: from.events, Overlaps: func(first, last uint64) bool { return r.reaches(s, first, last) }}
+	return r.files.use(ctx, r.Lake, *f, func(in *tables.Searchable) error {
+		return in.Search(sought, func(h tables.Hit) { yield(place{h, f}) })
+	})
 }
 
 // records returns the records of the wanted rows that keeps accepts, the oldest first.

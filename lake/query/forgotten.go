@@ -5,6 +5,7 @@ package query
 
 import (
 	"errors"
+	"slices"
 	"sync/atomic"
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
@@ -29,6 +30,25 @@ func withRecall[T any](w *window, run func() (T, error)) (T, error) {
 	}
 	w.recalling.isOn = true
 	return run()
+}
+
+// mayNeedRecall reports whether the statement that has begun reads a checkpoint that lacks some orders.
+func (w *window) mayNeedRecall() bool {
+	return slices.ContainsFunc(w.seen, func(c *cut) bool {
+		r, err := w.engine.readingOf(w.keyOf(c))
+		return err == nil && r.chosen.hasGaps()
+	})
+}
+
+func (ch *chosen) hasGaps() bool {
+	ch.mu.Lock()
+	defer ch.mu.Unlock()
+	for _, c := range ch.loaded {
+		if c != nil && len(c.gaps) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // hasPart reports whether a checkpoint stands for the earlier records of a part.

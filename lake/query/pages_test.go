@@ -5,6 +5,7 @@ package query
 // These tests put the same questions to the feed's lookups while the records move, and compare whole answers with each other and with SQL.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -387,13 +388,18 @@ func checkWithoutLake(t *testing.T, shards, lakeServer string, stopLakes func())
 
 func TestTradesIncludeThoseOfImports(t *testing.T) {
 	long.Scenario(t)
-	own, imported := runTrader(t, 2, 40), runTrader(t, 3, 40)
+	own, imported := runTrader(t, 2, 40), runTrader(t, 3, 80)
 	lakeServer, _ := serveLakes(t, map[string]*warehouse.Lake{"history": imported.lake})
 	c := lookupsInList(t, lakeServer,
 		fmt.Sprintf("{name: spot, shards: %q}", must(own.shards.WriteMap())), fmt.Sprintf("{name: history, lake: %q, sqlOnly: true}", imported.lake.Root()),
 		"{name: hidden, lake: /nowhere, sqlOnly: true}")
 	for _, q := range []feed.Question{{Lookup: feed.Trades, Instrument: "IF2501", Limit: 2}, {Lookup: feed.Trades, ID: 2, Limit: 50}} {
 		found := wholeAnswer(t, c, q).Found
+		ofImport := slices.DeleteFunc(slices.Clone(found), func(f *feedpb.Found) bool { return f.Cluster != "history" })
+		latestFirst := func(a, b *feedpb.Found) int { return cmp.Compare(b.Event.Time, a.Event.Time) }
+		if q.ID == 0 && !slices.IsSortedFunc(ofImport, latestFirst) {
+			t.Errorf("a market's imported trades are not sorted by time: %v", ofImport)
+		}
 		for name, v := range map[string]*trader{"spot": own, "history": imported} {
 			part := slices.DeleteFunc(slices.Clone(found), func(f *feedpb.Found) bool { return f.Cluster != name })
 			if len(part) == 0 {

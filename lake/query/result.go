@@ -116,6 +116,7 @@ type Result struct {
 	cancel  func() // ends what the statement fetches; may be nil
 	end     func() // of window.begin; may be nil
 
+	isAhead     bool  // chunk has the first rows, which Next has yet to return
 	rows        int   // in chunk
 	rowBytesMax int64 // estimated size of the longest row
 }
@@ -152,6 +153,10 @@ func (r *Result) Next() (vectors []Vector, rows int, err error) {
 
 // fetch replaces the chunk by the next one, which is nil after the last row.
 func (r *Result) fetch() error {
+	if r.isAhead {
+		r.isAhead = false
+		return nil
+	}
 	bindings.DestroyDataChunk(&r.chunk)
 	return r.conn.interruptible(r.ctx, func() error {
 		r.chunk = bindings.FetchChunk(r.result)

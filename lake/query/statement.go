@@ -397,6 +397,10 @@ func (c *Conn) RunAt(ctx context.Context, at *Pinned, s *Statement, args []*stri
 		if err == nil {
 			err = r.run(text, args)
 		}
+		if err == nil && c.mayNeedRecall() {
+			err = r.fetch()
+			r.isAhead = true
+		}
 		return r.started(err)
 	})
 	if err == nil {

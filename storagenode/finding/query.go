@@ -144,6 +144,9 @@ func (q *Query) AppendKeys(keys []Key) []Key {
 	for _, kind := range soughts[q.Sought].kinds {
 		keys = append(keys, Key{kind, q.value})
 	}
+	if q.Sought == ClientOrder {
+		keys = append(keys, Key{NamedOrder, pairKey(0, q.ClientOrderID)})
+	}
 	return keys
 }
 
@@ -172,10 +175,12 @@ func (q *Query) Wants(r *record.Record) bool {
 	switch {
 	case r.GlobalSeq <= q.After, r.GlobalSeq >= q.Before, !q.Times.Has(r.Time):
 		return false
-	case !slices.ContainsFunc(AppendKeys(keys[:0], r), isSought), !q.Covers(r.Instrument):
+	case !q.Covers(r.Instrument):
 		return false
-	case q.Sought == ClientOrder: // its key is a hash
-		return r.OrderInsert().Account == q.ID
+	case q.Sought == ClientOrder:
+		return IsOrderEvent(r) && q.statesClientID(r)
+	case !slices.ContainsFunc(AppendKeys(keys[:0], r), isSought):
+		return false
 	case q.Sought == Sequels:
 		return IsTrade(r) || IsOrderEvent(r)
 	case q.Sought == Order:
@@ -183,6 +188,13 @@ func (q *Query) Wants(r *record.Record) bool {
 		return !isBustOfImport && r.Type != record.TypeOrderNamed
 	}
 	return true
+}
+
+// statesClientID takes an order's event. One that follows the insert need not name the account.
+func (q *Query) statesClientID(r *record.Record) bool {
+	o, isInsert := r.OrderInsert(), r.Type == record.TypeOrderInsert || r.Type == record.TypeDecimalOrder
+	mayBeOwn := o.Account == 0 && !isInsert
+	return o.ClientOrderID == q.ClientOrderID && (o.Account == q.ID || mayBeOwn)
 }
 
 // IsTrade reports whether r is a trade, in ticks or as sent.

@@ -38,7 +38,7 @@ const (
 	Sought_SOUGHT_REJECTIONS Sought = 4
 	// The events with which an account's orders came in.
 	Sought_SOUGHT_ORDERS Sought = 5
-	// The entries, triggers, amends and cancels of an account's orders that state a client order id.
+	// The entries, triggers, amends and cancels of an account's orders that state a client order id. Also the later events that state it, and no account.
 	Sought_SOUGHT_CLIENT_ORDER Sought = 6
 	// An account's deposits, withdrawals and adjustments.
 	Sought_SOUGHT_TRANSFERS Sought = 7

@@ -6,7 +6,7 @@ import threading
 from collections.abc import Generator, Iterable, Iterator, Mapping
 from contextlib import closing
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import date, datetime
 from typing import Any, TypeAlias
 
 from urllib3 import HTTPResponse
@@ -22,7 +22,7 @@ COMPARE_SECONDS = 3
 UNTIL_NOW_SECONDS = 60
 INCOMPLETE = "the feed is incomplete"  # begins the error of a common feed that has waited in vain for a cluster
 
-Moment = datetime | int | str | None
+Moment = date | int | str | None
 
 
 @dataclass(frozen=True)
@@ -124,6 +124,7 @@ def moment(name: str, given: Moment) -> str:
     if isinstance(given, datetime):
         if given.utcoffset() is None:
             raise ValueError(f"{name}: the time {given} has no zone")
+    if isinstance(given, date):
         return given.isoformat()
     if given is None or isinstance(given, str):
         return given or ""

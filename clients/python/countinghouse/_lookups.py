@@ -60,7 +60,7 @@ class Lookups:
 
     An answer has all that was durable when the call began. A call asks each server at most once, and then raises Unavailable.
     Where the engine has given both a number and a text for an id, either finds it, or the text is refused.
-    A list has the newest first, from since on and before until. Those are times with a zone, or Unix nanoseconds.
+    A list has the newest first, from since on and before until. Those are times with a zone, dates in UTC, or Unix nanoseconds.
     Its limit goes up to 1,000.
     """
 
@@ -118,7 +118,7 @@ class Lookups:
 
     def holdings(self, account: Id, *, clusters: Iterable[str] = ()) -> Holdings:
         """Returns the balances and positions that were last stated for an account."""
-        query = {"account": account if isinstance(account, str) else to_integer(account)}
+        query = keyed(account, "account", "account")
         return read_holdings(self._ask("/v1/holdings", query | selecting(clusters)))
 
     def depth(self, instrument: str, *, limit: int = 50, clusters: Iterable[str] = ()) -> Depth:
@@ -171,7 +171,12 @@ def narrowing(instrument: str, since: Moment, until: Moment, limit: int, cluster
 
 
 def keyed(id: Id, number_name: str, text_name: str) -> dict[str, object]:
-    return {text_name: id} if isinstance(id, str) else {number_name: to_integer(id)}
+    if isinstance(id, str):
+        return {text_name: id}
+    try:
+        return {number_name: to_integer(id)}
+    except TypeError:
+        raise TypeError(f"{number_name}: give an int or a str, not {id!r}") from None
 
 
 def read_page(page: Mapping[str, Any]) -> Page:

@@ -23,7 +23,7 @@ class OrderState:
     instrument: str
     account: str
     client_order_id: str
-    status: OrderStatus | None  # None if the engine has left out the side, price or quantity that would tell
+    status: OrderStatus | None  # None if the engine has left out the insert, side, price or quantity that would tell
     side: Side | None
     price: Decimal | None
     quantity: Decimal | None  # as it was entered; after an amend, what had been filled and what the amend has left

@@ -169,7 +169,8 @@ func isSought(q *storagepb.FindQuery, r *record.Record) bool {
 	case orders:
 		return isOfAccount && isEntry
 	case clientOrder:
-		return isOfAccount && (isEntry || r.Type == record.TypeOrderCancel) && r.OrderInsert().ClientOrderID == q.ClientOrderId
+		mayBeOwnCancel := r.Type == record.TypeOrderCancel && (isOfAccount || r.OrderInsert().Account == 0)
+		return (isOfAccount && isEntry || mayBeOwnCancel) && r.OrderInsert().ClientOrderID == q.ClientOrderId
 	case transfers:
 		return isOfAccount && isTransfer
 	case stops:
