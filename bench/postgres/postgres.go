@@ -115,9 +115,14 @@ func makeHome(dir string) (*syscall.Credential, error) {
 	return &syscall.Credential{Uid: nobody, Gid: nobody}, errors.Join(os.Chmod(filepath.Dir(dir), 0o711), os.Chown(dir, nobody, nobody))
 }
 
-// index adds what lookups and queries need.
-func (p *postgres) index(ctx context.Context) error {
-	for _, indexed := range []string{"time", "maker_order_id", "taker_order_id", "maker_account, time", "taker_account, time", "instrument, time"} {
+// The columns of the indexes that an account's fills need, and of those for other lookups and for queries.
+var (
+	fillsIndexes = []string{"maker_account, time", "taker_account, time"}
+	otherIndexes = []string{"time", "instrument, time"}
+)
+
+func (p *postgres) index(ctx context.Context, indexes []string) error {
+	for _, indexed := range indexes {
 		if _, err := p.pool.Exec(ctx, "create index on trades ("+indexed+")"); err != nil {
 			return err
 		}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/countinghouse/countinghouse/bench/measure"
 	"github.com/countinghouse/countinghouse/bench/results"
 	"github.com/countinghouse/countinghouse/bench/spot"
@@ -112,7 +114,7 @@ func (c *contest) reads(ctx context.Context, ours *up, theirs *postgres) error {
 			}
 		}
 	}
-	if err := c.index(ctx, theirs); err != nil {
+	if err := c.index(ctx, theirs, slices.Concat(fillsIndexes, otherIndexes)); err != nil {
 		return err
 	}
 	if err := c.queries(ctx, ours, theirs); err != nil {
@@ -130,7 +132,7 @@ func (c *contest) reads(ctx context.Context, ours *up, theirs *postgres) error {
 func (c *contest) manyMarkets(ctx context.Context, ours *up, theirs *postgres) error {
 	sought, err := c.load(ctx, 0, c.trades, ours, theirs)
 	if err == nil {
-		err = c.index(ctx, theirs)
+		err = c.index(ctx, theirs, fillsIndexes)
 	}
 	if err == nil {
 		err = checkAllSame(ctx, c.marketLookups(sought), ours, theirs)
@@ -141,9 +143,9 @@ func (c *contest) manyMarkets(ctx context.Context, ours *up, theirs *postgres) e
 	return c.rates(ctx, c.marketLookups(sought), ours, theirs)
 }
 
-func (c *contest) index(ctx context.Context, theirs *postgres) error {
+func (c *contest) index(ctx context.Context, theirs *postgres, indexes []string) error {
 	_, _ = fmt.Fprintln(c.Progress, "indexing PostgreSQL's table")
-	return theirs.index(ctx)
+	return theirs.index(ctx, indexes)
 }
 
 // load gives each system the same trades, and returns some of them.
@@ -158,10 +160,12 @@ func (c *contest) load(ctx context.Context, from, to int, systems ...system) (so
 				sought = append(sought, trades[i])
 			}
 		}
+		var all errgroup.Group
 		for _, s := range systems {
-			if err := s.store(ctx, trades); err != nil {
-				return nil, err
-			}
+			all.Go(func() error { return s.store(ctx, trades) })
+		}
+		if err := all.Wait(); err != nil {
+			return nil, err
 		}
 	}
 	for _, s := range systems {
@@ -176,7 +180,7 @@ func (c *contest) costOfLookup(ctx context.Context, stage string, l lookup, ours
 	if _, err := l.ask(ctx, client, newRandom()); err != nil { // the first question about the present reads it
 		return err
 	}
-	return c.cost(ctx, stage+l.name, ours, func(ctx context.Context) (float64, error) { return c.rate(ctx, l, client) })
+	return c.cost(ctx, stage+l.name, ours, func(ctx context.Context) (float64, error) { return c.briefly().rate(ctx, l, client) })
 }
 
 // cost measures the processor time of up's own process for one operation. run returns their rate.
@@ -212,9 +216,18 @@ func (c *contest) writerAlone(ctx context.Context, ours, theirs system) error {
 // rates measures each lookup in each way, and in PostgreSQL.
 func (c *contest) rates(ctx context.Context, all []lookup, ours *up, theirs *postgres) error {
 	for _, l := range all {
-		contestants := []measure.Contestant{{System: results.Postgres, Run: c.besideAWriter(l, theirs, theirs)}}
+		contestants := []measure.Contestant{{System: results.Postgres, Run: func(ctx context.Context) (measure.Sample, error) {
+			if err := ours.settle(ctx); err != nil { // its exporter must not take PostgreSQL's time
+				return measure.Sample{}, err
+			}
+			return c.besideAWriter(l, theirs, theirs)(ctx)
+		}}}
 		for _, w := range ours.ways() {
-			contestants = append(contestants, measure.Contestant{System: w.system, Ours: w.system == results.Up, Run: c.besideAWriter(l, w, ours)})
+			timed, isOurs := c.briefly(), w.system == results.Up
+			if isOurs {
+				timed = c
+			}
+			contestants = append(contestants, measure.Contestant{System: w.system, Ours: isOurs, Run: timed.besideAWriter(l, w, ours)})
 		}
 		if err := c.Compare(ctx, measure.Case{Name: l.name, Unit: "/s"}, contestants...); err != nil {
 			return err
@@ -234,7 +247,7 @@ func (c *contest) besideAWriter(l lookup, f finder, s system) func(context.Conte
 			written <- err
 		}()
 		sample.Value, err = c.rate(ctx, l, f)
-		err = errors.Join(err, <-written, s.settle(ctx))
+		err = errors.Join(err, <-written)
 		sample.Latency = waits
 		return sample, err
 	}

@@ -63,6 +63,13 @@ func run(ctx context.Context, b *measure.Bench) error {
 	return c.withBoth(ctx, "markets", c.manyMarkets)
 }
 
+// briefly returns the contest with shorter runs, for the figures that no headline has.
+func (c *contest) briefly() *contest {
+	brief := *c
+	brief.length /= 3
+	return &brief
+}
+
 // withBoth runs some cases on new servers.
 func (c *contest) withBoth(ctx context.Context, name string, cases func(context.Context, *up, *postgres) error) error {
 	theirs, err := startPostgres(ctx, filepath.Join(c.dir, name+"-postgres"))

@@ -151,10 +151,14 @@ func TestAnOrderThatEndedLongAgoComesBackEverywhere(t *testing.T) {
 	order := ch.Order{Instrument: "A", ID: 1, Account: 7, Side: ch.Sell, Price: ch.MustDecimal("5"), Quantity: ch.MustDecimal("3")}
 	publish(order, ch.Cancel{Instrument: "A", OrderID: 1})
 	order.TimeInForce = ch.IOC
-	for order.ID = 2; order.ID < 17_000; order.ID++ {
-		must(0, w.Publish(w.Sequence()+1, order))
+	endMany := func() {
+		for range 16_500 {
+			order.ID++
+			must(0, w.Publish(w.Sequence()+1, order))
+		}
+		must(0, w.WaitDurable(t.Context()))
 	}
-	publish(order)
+	endMany()
 	trimTo(t, shards, f.lake, f.export())
 
 	publish(ch.Amend{Instrument: "A", OrderID: 1, Quantity: ch.MustDecimal("2")})
@@ -166,12 +170,13 @@ func TestAnOrderThatEndedLongAgoComesBackEverywhere(t *testing.T) {
 	want := servedBy(t, lookupsInShards(t, w.Shards(), lakeServer))
 	f.checkAnswers([]string{"A"}, want)
 
+	endMany()
 	f.export()
 	f.checkSQL(now, restingOrders)
 	if f.shortened.recalling.isOn {
 		t.Error("the new checkpoint lacks the order")
 	}
-	if got := must(presentIn(t.Context(), lookupsInShards(t, w.Shards(), lakeServer))); !proto.Equal(got, want.whole) {
+	if got := must(presentIn(t.Context(), lookupsInShards(t, w.Shards(), lakeServer))); len(got.Orders) != 1 || !proto.Equal(got.Orders[0], want.whole.Orders[0]) {
 		t.Errorf("from the new checkpoint:\n got %v\nwant %v", got, want.whole)
 	}
 }
