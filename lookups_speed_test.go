@@ -64,6 +64,8 @@ func BenchmarkLookups(b *testing.B) {
 	l, err := countinghouse.OpenLookups(countinghouse.LookupOptions{Servers: []string{listener.Addr().String()}})
 	check(err)
 	defer l.Close()
+	_, err = l.Present(b.Context(), "") // it waits until the server has read the present
+	check(err)
 	overHTTP := server.LookupRoutes()["GET /v1/fills"]
 	for name, ask := range map[string]func() (found bool){
 		"fills": func() bool {

@@ -3450,6 +3450,16 @@ spec:
           annotations:
             summary: Member {{ $labels.pod }} found corrupt data while serving a read.
             runbook: docs/repair/README.md#a-member-is-damaged
+        - alert: CountinghouseIndexFails
+          expr: >-
+            countinghouse_store_index_building == 1
+            or increase(countinghouse_store_index_write_failures_total[15m]) > 3
+            or increase(countinghouse_store_index_rebuilds_total[1d]) > 2
+          for: 30m
+          labels: {severity: warning}
+          annotations:
+            summary: Member {{ $labels.pod }} cannot keep its index up to date, and may refuse lookups.
+            runbook: docs/repair/README.md#the-index-fails
         # A member refuses records below its reserve, by default 256 MiB.
         - alert: CountinghouseDiskFillsUp
           expr: >-
@@ -3721,6 +3731,12 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: The exporter {{ $labels.pod }} fails again and again.
+            runbook: docs/repair/README.md#the-export-lags-or-fails
+        - alert: CountinghousePresentFails
+          expr: increase(countinghouse_exporter_present_failures_total[10m]) > 3
+          labels: {severity: warning}
+          annotations:
+            summary: The exporter {{ $labels.pod }} fails to write checkpoints of the present.
             runbook: docs/repair/README.md#the-export-lags-or-fails
         - alert: CountinghouseLakeFillsUp
           expr: countinghouse_exporter_disk_free_bytes and predict_linear(countinghouse_exporter_disk_free_bytes[1h], 4 * 3600) <= 0
