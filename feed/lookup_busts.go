@@ -74,6 +74,10 @@ func (l *looking) addBusts(ctx context.Context, h *hits, first int) error {
 		f.Bust = events[0]
 		l.entries[i].records += len(bust)
 		l.describe(f.Bust, p)
+		if isImportsBust(&bust[0]) {
+			trade, b := f.Event.GetTrade(), f.Bust.GetBust()
+			b.TradeId, b.TradeText, b.MakerOrderId = trade.TradeId, trade.TradeText, trade.MakerOrderId
+		}
 	}
 	return nil
 }

@@ -168,13 +168,20 @@ func (s *Server) depth(ctx context.Context, req *feedpb.DepthRequest) (answer *f
 		}
 		switch {
 		case len(having) == 0:
-			return status.Errorf(codes.NotFound, "instrument: %s was never listed", req.Instrument)
+			return errUnlisted(req.Instrument, all)
 		case len(having) > 1:
 			return status.Errorf(codes.InvalidArgument, "clusters: %s each have %s: name one of them", namesOfAsked(having), req.Instrument)
 		}
 		return nil
 	})
 	return answer, err
+}
+
+func errUnlisted(instrument string, in []asked) error {
+	if names := namesOfAsked(in); names != "" {
+		return status.Errorf(codes.NotFound, "instrument: %s was never listed in %s: to ask a cluster that has ended, name it in clusters", instrument, names)
+	}
+	return status.Errorf(codes.NotFound, "instrument: %s was never listed", instrument)
 }
 
 // present yields the parts of a snapshot. The first has no lists.

@@ -218,12 +218,12 @@ func (s *search) keepNewest(rows int) {
 func (s *search) bustsOf(ctx context.Context, events *finding.Events) (*storagepb.EventRecords, error) {
 	byID, byPosition, oldest := map[uint64]bool{}, map[uint64]bool{}, uint64(0)
 	for r := range events.InOrderOf(s.Query) {
-		switch id := r.TradeExecuted().TradeID; {
-		case !finding.IsTrade(r):
-		case id == 0:
-			byPosition[r.GlobalSeq], oldest = true, r.GlobalSeq
-		default:
-			byID[id], oldest = true, r.GlobalSeq
+		if !finding.IsTrade(r) {
+			continue
+		}
+		byPosition[r.GlobalSeq], oldest = true, r.GlobalSeq // the bust of an import has no id, even if its trade has one
+		if id := r.TradeExecuted().TradeID; id != 0 {
+			byID[id] = true
 		}
 	}
 	var all []record.Record

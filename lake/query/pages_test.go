@@ -411,6 +411,29 @@ func TestTradesIncludeThoseOfImports(t *testing.T) {
 	}
 }
 
+func TestAnImportedTradeThatWasTakenBackHasItsBust(t *testing.T) {
+	long.Scenario(t)
+	s, lake := tradingShards(t), must(warehouse.Open(t.Context(), t.TempDir(), warehouse.Options{}))
+	w := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), Shards: must(s.WriteMap()), BacklogBytes: 35 << 20, Engine: "history"}))
+	defer w.Close()
+	trade := ch.Trade{Instrument: "IF2501", ID: 1, Price: ch.MustDecimal("10"), Quantity: ch.MustDecimal("1"), TakerSide: ch.Buy}
+	byID := feed.Question{Lookup: feed.Trades, ID: 1, Limit: 5}
+	must(0, errors.Join(w.Publish(1, trade), w.WaitDurable(t.Context())))
+	first, bust := wholeAnswer(t, lookupsInShards(t, must(s.WriteMap()), ""), byID).Found[0].Event.GlobalSeq, ch.Bust(trade)
+	bust.ID, bust.MakerOrderID = 0, first
+	must(0, errors.Join(w.Publish(2, bust, trade), w.Close()))
+	must(export.New(export.Config{Client: s.Client, Lake: lake}).Once(t.Context()))
+
+	lakeServer, _ := serveLakes(t, map[string]*warehouse.Lake{"history": lake})
+	c := lookupsInList(t, lakeServer, fmt.Sprintf("{name: history, lake: %q, sqlOnly: true}", lake.Root()))
+	for _, q := range []feed.Question{byID, {Lookup: feed.Trades, Instrument: "IF2501", Limit: 1}} {
+		found := wholeAnswer(t, c, q).Found
+		if len(found) != 2 || found[0].Bust != nil || found[1].Bust.GetUndoes() != first || found[1].Bust.GetBust().GetTradeId() != 1 {
+			t.Errorf("%+v finds %v", q, found)
+		}
+	}
+}
+
 func TestTheExchangesEventsAreTheSameInItsLake(t *testing.T) {
 	long.Scenario(t)
 	s, lake := laketest.StartShards(t, 1), must(warehouse.Open(t.Context(), t.TempDir(), warehouse.Options{}))
