@@ -121,9 +121,8 @@ def joined(name: str, values: Iterable[str]) -> str:
 
 def moment(name: str, given: Moment) -> str:
     """Returns the value of a parameter that takes a time, a number or a text."""
-    if isinstance(given, datetime):
-        if given.utcoffset() is None:
-            raise ValueError(f"{name}: the time {given} has no zone")
+    if isinstance(given, datetime) and given.utcoffset() is None:
+        raise ValueError(f"{name}: the time {given} has no zone")
     if isinstance(given, date):
         return given.isoformat()
     if given is None or isinstance(given, str):

@@ -80,6 +80,7 @@ def test_every_event_comes_back(site: Site) -> None:
         assert [found.event for found in lookups.trades(instrument="A").found] == [followed[6]]
         long_ago = datetime(2001, 1, 1, tzinfo=timezone.utc)
         assert (lookups.fills("alice", since=long_ago).found, lookups.fills("alice", until=long_ago).found) == ([fill], [])
+        assert lookups.fills("alice", since=long_ago.date()).found == [fill]
         [order] = lookups.order_states("alice").orders
         assert (order.id, order.status, order.filled_quantity) == ("o-1", "cancelled", Decimal(3))
         assert lookups.order_states(id="o-1").orders == lookups.order_states("alice", client_order_id="c-1").orders == [order]
