@@ -28,15 +28,16 @@ const (
 )
 
 var (
-	ofAccount = []string{"account"}
-	ofOrder   = []string{"order_id"}
-	ofOrders  = []string{"maker_order_id", "taker_order_id"}
-	ofTrade   = []string{"trade_id"}
+	ofAccount  = []string{"account"}
+	ofAccounts = []string{"maker_account", "taker_account"}
+	ofOrder    = []string{"order_id"}
+	ofOrders   = []string{"maker_order_id", "taker_order_id"}
+	ofTrade    = []string{"trade_id"}
 )
 
 // sources says where the records of each Sought are. Some of those rows are not wanted, which only their records show.
 var sources = map[finding.Sought][]source{
-	finding.Fills:        {{table: tables.Trades, columns: []string{"maker_account", "taker_account"}}},
+	finding.Fills:        {{table: tables.Trades, columns: ofAccounts}},
 	finding.Trades:       {{table: tables.Trades, columns: ofTrade}, {table: tables.Busts, columns: ofTrade}},
 	finding.MarketTrades: {{table: tables.Trades}},
 	finding.Orders:       {{table: tables.OrderEvents, columns: ofAccount, events: []string{"insert"}}},
@@ -45,6 +46,9 @@ var sources = map[finding.Sought][]source{
 	finding.Order: {
 		{table: tables.OrderEvents, columns: ofOrder}, {table: tables.Trades, columns: ofOrders}, {table: tables.Busts, columns: ofOrders},
 		{table: tables.RejectedRequests, columns: ofOrder}, {table: tables.OtherEvents, columns: ofOrder},
+	},
+	finding.Sequels: {
+		{table: tables.Trades, columns: ofAccounts}, {table: tables.OrderEvents, columns: ofAccount, events: []string{"trigger", "amend", "cancel"}},
 	},
 	finding.Transfers: {
 		{table: tables.CashMovements, columns: ofAccount, events: []string{"deposit", "withdraw"}}, {table: tables.Adjustments, columns: ofAccount},
@@ -60,7 +64,11 @@ func (s *Server) Find(ctx context.Context, req *lakepb.FindRequest) (*lakepb.Fin
 	}
 	var out *lakepb.FindResponse
 	err = s.read(ctx, need{name: req.Lake, through: req.Through}, func(r *reading) error {
-		found, err := newSearch(r, queries).run(ctx)
+		run := (*search).run
+		if req.ByTime {
+			run = (*search).runByTime
+		}
+		found, err := run(newSearch(r, queries), ctx)
 		if err != nil {
 			return err
 		}
@@ -72,17 +80,24 @@ func (s *Server) Find(ctx context.Context, req *lakepb.FindRequest) (*lakepb.Fin
 }
 
 // queriesOf returns a query for each id.
-func queriesOf(req *lakepb.FindRequest) (all []*finding.Query, _ error) {
+func queriesOf(req *lakepb.FindRequest) ([]*finding.Query, error) {
 	query := new(storagepb.FindQuery)
 	switch err := proto.Unmarshal(req.Query, query); {
 	case err != nil:
 		return nil, status.Errorf(codes.InvalidArgument, "query: %v", err)
 	case sources[query.Sought] == nil, query.OldestFirst:
 		return nil, status.Errorf(codes.InvalidArgument, "query: this server cannot search a lake for %v in that order: upgrade it", query.Sought)
+	case req.ByTime && query.Sought != finding.MarketTrades:
+		return nil, status.Error(codes.InvalidArgument, "by_time: give it only for a market's trades")
 	case len(req.MoreIds) >= idsMax:
 		return nil, status.Errorf(codes.InvalidArgument, "more_ids: give fewer than %d", idsMax)
 	}
-	for _, id := range append(req.MoreIds, query.Id) {
+	return queriesFor(query, append(req.MoreIds, query.Id))
+}
+
+// queriesFor changes the query's id.
+func queriesFor(query *storagepb.FindQuery, ids []uint64) (all []*finding.Query, _ error) {
+	for _, id := range ids {
 		query.Id = id
 		q, err := finding.QueryOf(query)
 		if err != nil {
@@ -107,7 +122,7 @@ type search struct {
 }
 
 func newSearch(r *reading, queries []*finding.Query) *search {
-	s := &search{reading: r, Query: queries[0], queries: queries, ids: map[uint64]bool{}, ends: time.Now().Add(searchFor)}
+	s := &search{reading: r, Query: new(*queries[0]), queries: queries, ids: map[uint64]bool{}, ends: time.Now().Add(searchFor)}
 	for _, q := range queries {
 		s.ids[cmp.Or(q.ClientOrderID, q.ID)] = true
 	}
@@ -203,12 +218,12 @@ func (s *search) keepNewest(rows int) {
 func (s *search) bustsOf(ctx context.Context, events *finding.Events) (*storagepb.EventRecords, error) {
 	byID, byPosition, oldest := map[uint64]bool{}, map[uint64]bool{}, uint64(0)
 	for r := range events.InOrderOf(s.Query) {
-		switch id := r.TradeExecuted().TradeID; {
-		case !finding.IsTrade(r):
-		case id == 0:
-			byPosition[r.GlobalSeq], oldest = true, r.GlobalSeq
-		default:
-			byID[id], oldest = true, r.GlobalSeq
+		if !finding.IsTrade(r) {
+			continue
+		}
+		byPosition[r.GlobalSeq], oldest = true, r.GlobalSeq // the bust of an import has no id, even if its trade has one
+		if id := r.TradeExecuted().TradeID; id != 0 {
+			byID[id] = true
 		}
 	}
 	var all []record.Record

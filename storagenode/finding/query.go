@@ -28,6 +28,7 @@ const (
 	Stops        = storagepb.Sought_SOUGHT_STOPS
 	Money        = storagepb.Sought_SOUGHT_MONEY
 	Busts        = storagepb.Sought_SOUGHT_BUSTS
+	Sequels      = storagepb.Sought_SOUGHT_SEQUELS
 )
 
 // soughts describes each Sought.
@@ -47,6 +48,7 @@ var soughts = [...]struct {
 	Stops:        {[]Kind{AccountStops}, record.AccountID, false},
 	Money:        {[]Kind{AccountFills, AccountTotals, AccountTransfers}, record.AccountID, true},
 	Busts:        {[]Kind{Bust}, 0, false},
+	Sequels:      {[]Kind{AccountFills, AccountRest}, record.AccountID, false},
 }
 
 // LimitMax keeps an answer below 32 MiB, even if each event and its bust have all the fields that they may.
@@ -142,6 +144,9 @@ func (q *Query) AppendKeys(keys []Key) []Key {
 	for _, kind := range soughts[q.Sought].kinds {
 		keys = append(keys, Key{kind, q.value})
 	}
+	if q.Sought == ClientOrder {
+		keys = append(keys, Key{NamedOrder, pairKey(0, q.ClientOrderID)})
+	}
 	return keys
 }
 
@@ -170,10 +175,14 @@ func (q *Query) Wants(r *record.Record) bool {
 	switch {
 	case r.GlobalSeq <= q.After, r.GlobalSeq >= q.Before, !q.Times.Has(r.Time):
 		return false
-	case !slices.ContainsFunc(AppendKeys(keys[:0], r), isSought), !q.Covers(r.Instrument):
+	case !q.Covers(r.Instrument):
 		return false
-	case q.Sought == ClientOrder: // its key is a hash
-		return r.OrderInsert().Account == q.ID
+	case q.Sought == ClientOrder:
+		return IsOrderEvent(r) && q.statesClientID(r)
+	case !slices.ContainsFunc(AppendKeys(keys[:0], r), isSought):
+		return false
+	case q.Sought == Sequels:
+		return IsTrade(r) || IsOrderEvent(r)
 	case q.Sought == Order:
 		isBustOfImport := IsBust(r) && r.TradeExecuted().TradeID == 0 // see BustKey
 		return !isBustOfImport && r.Type != record.TypeOrderNamed
@@ -181,9 +190,26 @@ func (q *Query) Wants(r *record.Record) bool {
 	return true
 }
 
+// statesClientID takes an order's event. One that follows the insert need not name the account.
+func (q *Query) statesClientID(r *record.Record) bool {
+	o, isInsert := r.OrderInsert(), r.Type == record.TypeOrderInsert || r.Type == record.TypeDecimalOrder
+	mayBeOwn := o.Account == 0 && !isInsert
+	return o.ClientOrderID == q.ClientOrderID && (o.Account == q.ID || mayBeOwn)
+}
+
 // IsTrade reports whether r is a trade, in ticks or as sent.
 func IsTrade(r *record.Record) bool {
 	return r.Type == record.TypeTradeExecuted || r.Type == record.TypeDecimalTrade
+}
+
+// IsOrderEvent reports whether r is an order's insert, trigger, amend or cancel, in ticks or as sent.
+func IsOrderEvent(r *record.Record) bool {
+	switch r.Type {
+	case record.TypeOrderInsert, record.TypeOrderTriggered, record.TypeOrderAmend, record.TypeOrderCancel,
+		record.TypeDecimalOrder, record.TypeDecimalTrigger, record.TypeDecimalAmend, record.TypeDecimalCancel:
+		return true
+	}
+	return false
 }
 
 // IsBust is IsTrade for busts.
