@@ -114,10 +114,11 @@ func lackAll(ctx context.Context, shares []*share, instrument string) bool {
 	})
 }
 
-// searched returns the clusters of the feed. For trades it adds the imports, which have no accounts or orders.
+// searched returns the clusters of the feed. It adds the imports to the lookups that find trades.
 func (c *Common) searched(q *Question) (all []*cluster) {
+	hasImports := q.Lookup == Trades || q.Lookup == Fills || q.Lookup == OrderEvents
 	for _, l := range c.list.Last() {
-		if !l.SQLOnly || q.Lookup == Trades && l.IsForImports() {
+		if !l.SQLOnly || hasImports && l.IsForImports() {
 			all = append(all, l.Member)
 		}
 	}

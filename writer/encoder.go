@@ -68,7 +68,7 @@ type Encoder struct {
 	fault   error           // the first one in the transaction
 
 	repeats    bool // the transaction is stored already
-	imports    bool // it is imported, so its trades may lack an id
+	imports    bool // it is imported, so its trades may lack an id, and their exact fees an asset
 	inAccounts bool // it has a record in the account stream
 	hasAssets  bool // some transaction had an AssetEntry, a rejection or an other event there
 

@@ -289,7 +289,7 @@ func (e *Encoder) finishAssetEntry(event int, asset, accountText, data string) {
 
 // nameAsset sets the asset of the AssetEntry that was staged last, which has its amounts. It may move the staged records.
 func (e *Encoder) nameAsset(event int, topic record.Topic, field, name string) {
-	if name == record.NoCurrency && e.money.is(name) && !e.repeats {
+	if name == record.NoCurrency && e.money.is(name) && !e.repeats && !e.imports {
 		e.refuse("%s %s stands for no asset in a cluster without a currency: leave it out, or choose another name", field, record.NoCurrency)
 	}
 	symbol, isName := record.AssetSymbol(name)

@@ -50,7 +50,7 @@ func newRoot() *cobra.Command {
 	root.PersistentFlags().VarP(&s.format, "output", "o", `"table" for people, "json" for machines`)
 	root.AddCommand(newScan(s), newGet(s), newTail(s), newStats(s), newVerify(s), newRecover(s), newCluster(s), newDemo(s), newReplay(s), newRestore(), newHandover(s), newTakeover(s), newProbe(s), subscribercmd.Command(), newPlayground(s), instruments.Command(&s.format), participants.Command(&s.format))
 	root.AddCommand(newJournal(s), newAssign(s), newMove(s), newReplaceMember(s), newLake(), newRevoke(s))
-	root.AddCommand(sidecar.Command(&s.format, role.Register), up.Command(&s.format), up.Forget(&s.format), up.Retire(&s.format), up.NewKey(&s.format), importer.Command(&s.format), feedcmd.Command(&s.format))
+	root.AddCommand(sidecar.Command(&s.format, role.Register), up.Command(&s.format), up.Forget(&s.format), up.Retire(&s.format), up.NewKey(&s.format), importer.Command(&s.format, os.Args), feedcmd.Command(&s.format))
 	root.AddCommand(processes.Commands()...)
 	root.AddCommand(newDesk(s)...)
 	helpLayout.Apply(root)

@@ -6,7 +6,6 @@ import (
 	"io"
 	"regexp"
 	"strings"
-	"unicode/utf8"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/cli/table"
@@ -42,9 +41,10 @@ func (f priceFile) check(preview *pb.SettlementPreview) error {
 }
 
 // readPrices reads a table of instruments and their prices.
-func readPrices(r io.Reader) (priceFile, error) {
+func readPrices(r io.Reader, encoding table.Encoding) (priceFile, error) {
 	const instrument, price = 0, 1
 	format, remarks := priceFormat, map[string]bool{}
+	format.Encoding = &encoding
 	format.Skip = func(cells []string, filled int) bool {
 		skips := isRemark(cells[instrument], cells[price], filled)
 		if skips && len(remarks) < remarksMax {
@@ -78,8 +78,6 @@ func readPrices(r io.Reader) (priceFile, error) {
 		switch size += len(name) + len(value); {
 		case name == "":
 			t.Fail(instrument, "the cell is empty")
-		case !utf8.ValidString(name):
-			t.Fail(instrument, "%.40q is in another encoding: save the file as UTF-8", name)
 		case prices[name] != "" && prices[name] != value:
 			t.FailRow("%.80q has the prices %s and %s: take one out", name, prices[name], value)
 		case size > pb.SettleBytesMax:

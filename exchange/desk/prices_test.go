@@ -9,6 +9,7 @@ import (
 	"golang.org/x/text/encoding/simplifiedchinese"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/cli/table"
 )
 
 func TestPricesAreReadAsPeopleSaveThem(t *testing.T) {
@@ -26,14 +27,35 @@ func TestPricesAreReadAsPeopleSaveThem(t *testing.T) {
 		"Symbol,Price,Volume,Previous Settlement\nIF2501,4020.2,4000,4000\n000001,-0.05,1,0\nB,100,99,99\nTotal,,4100\n",
 		"Symbol,Sett. Price (USD)\nUnit,dollars\nIF2501,4020.2\n000001,-0.05\nB,100\nTOTAL,4120.15\nAll prices are final.\n",
 		"合约代码，今结算（元）\nＩＦ２５０１，４０２０．２\n000001，－０．０５\nB，100\n",
-		gbk(t, "合约代码,今收盘,今结算,前结算\r\n,元,元,元\r\nIF2501,1,4020.2,2\r\n小计,1,4020.2\r\n000001,1,-0.05,2\r\nB,1,100,2\r\n合计,,,\r\n注:价格单位为点\r\n"),
+		"合约代码,今收盘,今结算,前结算\r\n,元,元,元\r\nIF2501,1,4020.2,2\r\n小计,1,4020.2\r\n000001,1,-0.05,2\r\nB,1,100,2\r\n合计,,,\r\n注:价格单位为点\r\n",
 		"商品名称,合约名称,结算价\n铜,IF2501,4020.2\n铜小计,,\n铝,000001,-0.05\n铝,B,100\n",
 		"TckrSymb;Last price;D. Settle\nIF2501;1;4020,2\n000001;1;-0,05\nB;1;100\n",
 		"合约代码\t今结算\nIF2501\t4020.2\n000001\t-.05\nB\t100\n",
 	} {
-		if got, err := readPrices(strings.NewReader(text)); err != nil || !maps.Equal(got.prices, want) {
+		if got, err := pricesOf(text); err != nil || !maps.Equal(got.prices, want) {
 			t.Errorf("%q: %v, %v", text, got, err)
 		}
+	}
+}
+
+func pricesOf(text string) (priceFile, error) {
+	return readPrices(strings.NewReader(text), table.Encoding{})
+}
+
+func TestAnotherEncodingIsNamedOrRefused(t *testing.T) {
+	var named table.Encoding
+	if err := named.Set("gbk"); err != nil {
+		t.Fatal(err)
+	}
+	text := gbk(t, "Symbol,Settle,Name\r\nA,1,\r\nB,2,黄金\r\n")
+	if _, err := pricesOf(text); err == nil || !strings.Contains(err.Error(), "line 3 is not in UTF-8: give --encoding") {
+		t.Errorf("without the flag: %v", err)
+	}
+	if got, err := readPrices(strings.NewReader(gbk(t, "合约,今结算\nB,2")), named); err != nil || got.prices["B"] != "2" {
+		t.Errorf("with it: %v, %v", got, err)
+	}
+	if _, err := readPrices(strings.NewReader(text+"C,3,\x81 "), named); err == nil || !strings.Contains(err.Error(), "line 4 is not in gbk") {
+		t.Errorf("with other bytes: %v", err)
 	}
 }
 
@@ -47,7 +69,7 @@ func gbk(t *testing.T, text string) string {
 }
 
 func TestAnInstrumentMayBeNamedTotal(t *testing.T) {
-	got, err := readPrices(strings.NewReader("Symbol,Last,Settle\nA,1,2\nB,1,3\nTOTAL,1,60\n"))
+	got, err := pricesOf("Symbol,Last,Settle\nA,1,2\nB,1,3\nTOTAL,1,60\n")
 	if err != nil || got.prices["TOTAL"] != "60" || got.column != "Settle" {
 		t.Errorf("%v, %v", got, err)
 	}
@@ -59,18 +81,18 @@ func TestTheLastPriceIsNotTakenBesideAnUnknownColumn(t *testing.T) {
 		"Precio de liquidación", "Preço de ajuste", "Prezzo di regolamento", "Official Settlement", "Kurs",
 	} {
 		for _, cell := range []string{"3921.4", "3921.4s", "¥3921.4", "3921.4 *"} {
-			if got, err := readPrices(strings.NewReader("Symbol,Price," + heading + "\nA,3930," + cell)); err == nil {
+			if got, err := pricesOf("Symbol,Price," + heading + "\nA,3930," + cell); err == nil {
 				t.Errorf("%s of %s: %v", heading, cell, got.prices)
 			}
 		}
 	}
 	for _, header := range []string{"Symbol,Settle,Settle.1", ",Prior Day,Today\nSymbol,Settle,Sett. Px", "Symbol,Sett. Px,Settle 2", ",Previous,Current\nSymbol,Settlement,Value"} {
-		if got, err := readPrices(strings.NewReader(header + "\nA,3930,3921.4")); err == nil {
+		if got, err := pricesOf(header + "\nA,3930,3921.4"); err == nil {
 			t.Errorf("%s: %v", header, got.prices)
 		}
 	}
 	for _, text := range []string{"Symbol,Price,Settlement Date\nA,3930,20250102", "Symbol,Price,PreSettle\nA,3930,3921", "合约代码,今结算,交割结算价\nA,3930,3921"} {
-		if got, err := readPrices(strings.NewReader(text)); err != nil || got.prices["A"] != "3930" {
+		if got, err := pricesOf(text); err != nil || got.prices["A"] != "3930" {
 			t.Errorf("%s: %v, %v", text, got.prices, err)
 		}
 	}
@@ -81,7 +103,7 @@ func TestAnInstrumentsRowIsNoFootnote(t *testing.T) {
 	for row, isRefused := range map[string]bool{
 		"IF2501 3921.4": true, `"IF2501, 3921.4"`: true, "IF2501、3921.4": true, "IF2501 (expiring),": true, "A price is final.": false,
 	} {
-		got, err := readPrices(strings.NewReader("Symbol,Settle\nA,1001\n" + row))
+		got, err := pricesOf("Symbol,Settle\nA,1001\n" + row)
 		if err = cmp.Or(err, got.check(preview)); (err != nil) != isRefused {
 			t.Errorf("%s: %v", row, err)
 		}
@@ -112,7 +134,7 @@ func TestDoubtfulPricesAreRefused(t *testing.T) {
 		"instrument,price\nA\xe9,1":                "UTF-8",
 		"PK\x03\x04 and the rest of a zip":         "save it as CSV",
 	} {
-		if got, err := readPrices(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
+		if got, err := pricesOf(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, %v; want %q", text, got, err, want)
 		}
 	}
@@ -120,7 +142,7 @@ func TestDoubtfulPricesAreRefused(t *testing.T) {
 
 func TestAnInstrumentIsNotTakenForATotal(t *testing.T) {
 	for _, text := range []string{"symbol,price\nA,1\nTOTAL,n/a\n", "symbol,price\nA,1\nB,2\nTOTAL,3\n"} {
-		file, err := readPrices(strings.NewReader(text))
+		file, err := pricesOf(text)
 		listed := &pb.SettlementPreview{Prices: []*pb.ProposedPrice{{Instrument: "A"}}}
 		if err != nil || file.check(listed) != nil {
 			t.Fatalf("%q: %v, %v", text, err, file.check(listed))

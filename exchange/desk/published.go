@@ -9,7 +9,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/width"
 
 	"github.com/countinghouse/countinghouse/internal/cli/table"
@@ -35,15 +34,8 @@ var (
 	currency = regexp.MustCompile(` ?[(\[](USDT?|EUR|GBP|JPY|CNY|RMB|HKD|INR|CHF|元|点|[$€¥£])(/[^)\],;]*)?[)\]]`)
 )
 
-// plainLine reads GBK and full-width characters, and drops the currencies of columns.
+// plainLine reads full-width characters, and drops the currencies of columns.
 func plainLine(line string) string {
-	if !utf8.ValidString(line) {
-		if decoded, err := simplifiedchinese.GB18030.NewDecoder().String(line); err == nil && !strings.ContainsRune(decoded, utf8.RuneError) {
-			line = decoded
-		} else {
-			return line
-		}
-	}
 	return currency.ReplaceAllString(strings.ReplaceAll(width.Fold.String(line), "−", "-"), "")
 }
 
@@ -52,7 +44,7 @@ func hasDigit(s string) bool { return strings.ContainsFunc(s, unicode.IsDigit) }
 // isRemark reports whether a row is a heading, a footnote, or a line of units or totals. No instrument can have its name,
 // or it has no price.
 func isRemark(name, price string, filled int) bool {
-	isWords := strings.ContainsFunc(name, func(r rune) bool { return r == ' ' || r >= utf8.RuneSelf && r != utf8.RuneError })
+	isWords := strings.ContainsFunc(name, func(r rune) bool { return r == ' ' || r >= utf8.RuneSelf })
 	isTotal := totalRow.MatchString(table.Key(name))
 	isUnits := unitRow.MatchString(table.Key(name)) && price != "" && !hasDigit(price)
 	isSubtotal := name == "" && price == "" // its label stands in another column

@@ -13,12 +13,14 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/internal/cli/table"
 	"github.com/countinghouse/countinghouse/storagenode/placement"
 )
 
 func (d *Desk) settle() *cobra.Command {
 	r := new(pb.SettleRequest)
 	var file string
+	var encoding table.Encoding
 	var typed []string
 	cmd := &cobra.Command{
 		Use: "settle [DAY]", Short: "Propose settlement prices, preview their effect, and end the trading day", Args: cobra.MaximumNArgs(1),
@@ -27,6 +29,7 @@ func (d *Desk) settle() *cobra.Command {
 			"A price that you do not give is the weighted average of the hour up to the day's last trade, or else the previous price.",
 	}
 	cmd.Flags().StringVar(&file, "prices", "", "CSV `file` with the columns instrument and price; - for standard input")
+	cmd.Flags().Var(&encoding, "encoding", table.EncodingHelp)
 	cmd.Flags().StringArrayVar(&typed, "price", nil, "`INSTRUMENT=PRICE`, which overrides the file; may be repeated")
 	cmd.Flags().BoolVar(&r.Unusual, "unusual", false, "accept a day or a final price that looks like a typing error")
 	BindReason(cmd.Flags(), &r.Reason)
@@ -40,7 +43,7 @@ func (d *Desk) settle() *cobra.Command {
 		if file == "-" && c.asks() {
 			return usage("--prices: standard input cannot confirm too: add --yes or --dry-run")
 		}
-		given, err := pricesIn(cmd, file)
+		given, err := pricesIn(cmd, file, encoding)
 		if err != nil {
 			return usage("--prices %s: %w", file, err)
 		}
@@ -63,19 +66,19 @@ func parseDay(text string) (uint32, error) {
 	return 0, usage("DAY: %q: write it like 2025-01-17 or 20250117", text)
 }
 
-func pricesIn(cmd *cobra.Command, file string) (priceFile, error) {
+func pricesIn(cmd *cobra.Command, file string, encoding table.Encoding) (priceFile, error) {
 	switch {
 	case !cmd.Flags().Changed("prices"): // an empty name, as from an unset variable, is an error
 		return priceFile{prices: map[string]string{}}, nil
 	case file == "-":
-		return interruptible(cmd.Context(), func() (priceFile, error) { return readPrices(cmd.InOrStdin()) })
+		return interruptible(cmd.Context(), func() (priceFile, error) { return readPrices(cmd.InOrStdin(), encoding) })
 	}
 	f, err := os.Open(file)
 	if err != nil {
 		return priceFile{}, err
 	}
 	defer f.Close()
-	return readPrices(f)
+	return readPrices(f, encoding)
 }
 
 // override applies the values of --price.

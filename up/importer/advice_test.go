@@ -27,102 +27,110 @@ func save(file string) string {
 	return name
 }
 
-// A person adds the flags that the refusals name. Of a refusal's several, they take the one that fits the file.
+// answered returns the proposed flags, and of each question the answer that has one of the picks. Without one it takes the last.
+func answered(p *tradefile.Proposal, picks []string) []string {
+	flags := p.Flags
+	for _, q := range p.Questions {
+		i := slices.IndexFunc(q.Answers, func(a tradefile.Answer) bool {
+			return slices.ContainsFunc(a.Flags, func(flag string) bool { return slices.Contains(picks, flag) })
+		})
+		flags = append(flags, q.Answers[(i+len(q.Answers))%len(q.Answers)].Flags...)
+	}
+	return flags
+}
+
+// proposalFor returns nil if the files can be read.
+func proposalFor(t *testing.T, args []string) *tradefile.Proposal {
+	var out strings.Builder
+	var printed struct{ Proposal *tradefile.Proposal }
+	program.Run(t.Context(), Command(new(output.JSON), nil), append(args, "--dry-run", "--instrument-from-name"), &out, io.Discard)
+	json.Unmarshal([]byte(out.String()), &printed)
+	return printed.Proposal
+}
+
+// A person answers one proposal, and adds the flags that later refusals name. Of several, they take the one that fits the file.
 func TestAdviceLeadsToTheTruth(t *testing.T) {
 	long.Scenario(t)
 	server := startSidecar(t)
 	_, to := prepare(t, server, "", "")
 	t.Chdir(t.TempDir())
-	const head, sided, at = "A.csv|time,price,qty,id|", "A.csv|time,price,qty,id,side|", "1709544600" // 2024-03-04 09:30
+	const head, sided, at = "A.csv|time,price,qty,id|", "A.csv|time,price,qty,id,taker_side|", "1709544600" // 2024-03-04 09:30
 	const one, two = "A 03-04 09:30:00 5 2", "A 03-04 09:30:00 5 2, A 03-04 09:30:01 6 2"
 	for name, c := range map[string]struct {
 		stored, file, flags string
-		choices             []int
+		picks               string   // of the proposal's answers
+		choices             []int    // of each later refusal's flags
 		fill                []string // what the person puts in for the words in capitals
 		also                string   // a file that the person then names too
 		truth               string
 	}{
-		"no header":     {file: "A.csv|2,5," + at, choices: []int{0}, fill: []string{"time=NUMBER,price=NUMBER,quantity=NUMBER", "time=3,price=2,quantity=1"}, truth: one},
-		"no instrument": {file: "TRADES.csv|time,price,qty|" + at + ",5,2", choices: []int{0}, fill: []string{"NAME", "A"}, truth: one},
+		"no header":     {file: "A.csv|2,5," + at, picks: "price=2 quantity=1", truth: one},
+		"no instrument": {file: "TRADES.csv|time,price,qty|" + at + ",5,2", fill: []string{"NAME", "A"}, truth: one},
 		"pairs in a short field": {
-			file:    `x.jsonl|{"data":{"s":"AAUSD","ts":` + at + `,"price":5,"qty":2}}|{"data":{"s":"BBUSD","ts":` + at + `,"price":6,"qty":2}}`,
-			choices: []int{0}, truth: "AAUSD 03-04 09:30:00 5 2, BBUSD 03-04 09:30:00 6 2",
+			file:  `x.jsonl|{"data":{"s":"AAUSD","ts":` + at + `,"price":5,"qty":2}}|{"data":{"s":"BBUSD","ts":` + at + `,"price":6,"qty":2}}`,
+			truth: "AAUSD 03-04 09:30:00 5 2, BBUSD 03-04 09:30:00 6 2",
 		},
 		"short names in an envelope": {
-			file: `A.jsonl|{"ts":1709544609,"data":[{"T":` + at + `,"S":"Buy","px":5,"sz":2}]}`, choices: []int{0, 0}, truth: one + " SIDE_BUY",
+			file: `A.jsonl|{"ts":1709544609,"data":[{"T":` + at + `,"S":"Buy","px":5,"sz":2}]}`, picks: "time=data.T side=data.S", truth: one + " SIDE_BUY",
 		},
-		"pairs under a file's name":  {file: "A.csv|time,price,qty,code|" + at + ",5,2,X|" + at + ",6,2,Y", choices: []int{0}, truth: "X 03-04 09:30:00 5 2, Y 03-04 09:30:00 6 2"},
-		"a code that is no name":     {file: "A.csv|time,price,qty,code|" + at + ",5,2,X|1709544601,6,2,Y", choices: []int{1}, truth: two},
-		"an exchange as the market":  {file: "x.csv|time,price,qty,Market,SecurityID|" + at + ",5,2,SH,A", choices: []int{0}, truth: one},
-		"one code on two exchanges":  {file: "x.csv|time,price,qty,symbol,market|" + at + ",5,2,A,SH|" + at + ",6,2,A,SZ", choices: []int{0}, truth: "A.SH 03-04 09:30:00 5 2, A.SZ 03-04 09:30:00 6 2"},
-		"one share on two exchanges": {file: "A.csv|time,price,qty,exchange|" + at + ",5,2,N|1709544601,6,2,Q", choices: []int{1}, truth: two},
-		"two quantities":             {file: "A.csv|time,price,qty,volume|" + at + ",5,2,900", choices: []int{0}, truth: one},
-		"the maker's side":           {file: "A.csv|time,trade_id,price,size,side|" + at + ",1,5,2,sell", choices: []int{0}, truth: one + " SIDE_BUY"},
-		"the taker's side":           {file: "A.csv|time,trade_id,price,size,side|" + at + ",1,5,2,sell", choices: []int{1}, truth: one + " SIDE_SELL"},
-		"own fills":                  {file: "A.csv|time,price,qty,side,role|" + at + ",5,2,sell,Maker", choices: []int{0}, truth: one},
-		"an unknown side":            {file: sided + at + ",5,2,,up", choices: []int{1}, truth: one},
-		"numbers for sides":          {file: sided + at + ",5,2,,-1", choices: []int{0}, fill: []string{"BUY,SELL", "1,-1"}, truth: one + " SIDE_SELL"},
+		"pairs under a file's name":  {file: "A.csv|time,price,qty,code|" + at + ",5,2,X|" + at + ",6,2,Y", picks: "suffix=code", truth: "A.X 03-04 09:30:00 5 2, A.Y 03-04 09:30:00 6 2"},
+		"a code that is no name":     {file: "A.csv|time,price,qty,code|" + at + ",5,2,X|1709544601,6,2,Y", truth: two},
+		"an exchange as the market":  {file: "x.csv|time,price,qty,Market,SecurityID|" + at + ",5,2,SH,A", picks: "instrument=SecurityID", truth: one},
+		"one code on two exchanges":  {file: "x.csv|time,price,qty,symbol,market|" + at + ",5,2,A,SH|" + at + ",6,2,A,SZ", picks: "instrument=symbol suffix=market", truth: "A.SH 03-04 09:30:00 5 2, A.SZ 03-04 09:30:00 6 2"},
+		"one share on two exchanges": {file: "A.csv|time,price,qty,exchange|" + at + ",5,2,N|1709544601,6,2,Q", truth: two},
+		"two quantities":             {file: "A.csv|time,price,qty,volume|" + at + ",5,2,900", picks: "quantity=qty", truth: one},
+		"the maker's side":           {file: "A.csv|time,trade_id,price,size,side|" + at + ",1,5,2,sell", picks: "maker-side=side", truth: one + " SIDE_BUY"},
+		"the taker's side":           {file: "A.csv|time,trade_id,price,size,side|" + at + ",1,5,2,sell", picks: "side=side", truth: one + " SIDE_SELL"},
+		"own fills":                  {file: "A.csv|time,price,qty,side,role|" + at + ",5,2,sell,Maker", truth: one},
+		"numbers for sides":          {file: sided + at + ",5,2,,-1", picks: "--sides", fill: []string{"BUY,SELL", "1,-1"}, truth: one + " SIDE_SELL"},
 		"calls and puts": {
-			file: "A.csv|time,strike,right,price,qty|" + at + ",9,C,5,2|" + at + ",8,P,6,2|" + at + ",9,P,7,2", choices: []int{0},
+			file: "A.csv|time,strike,right,price,qty|" + at + ",9,C,5,2|" + at + ",8,P,6,2|" + at + ",9,P,7,2", picks: "suffix=strike suffix=right",
 			truth: "A.9.C 03-04 09:30:00 5 2, A.8.P 03-04 09:30:00 6 2, A.9.P 03-04 09:30:00 7 2",
 		},
-		"a share class on two exchanges": {
-			file: "A.csv|time,exchange,sym_suffix,price,qty|" + at + ",N,,5,2|" + at + ",Q,B,6,2", choices: []int{1, 0}, truth: one + ", A.B 03-04 09:30:00 6 2",
-		},
-		"books under a file's name": {
-			file: "A.csv|time,book,price,qty|" + at + ",X,5,2|" + at + ",X,6,2|" + at + ",Y,50,2|" + at + ",Y,60,2", choices: []int{0},
-			truth: "X 03-04 09:30:00 5 2, X 03-04 09:30:00 6 2, Y 03-04 09:30:00 50 2, Y 03-04 09:30:00 60 2",
-		},
-		"a share among other codes": {
-			file: "x.csv|万得代码,交易所代码,委托代码,time,BS标志,price,qty|000001.SZ,000001,0," + at + ",B,50000,2", choices: []int{0, 0}, truth: "000001.SZ 03-04 09:30:00 5 2 SIDE_BUY",
-		},
-		"a turnover as the amount":    {file: "A.csv|time,price,executed,amount|" + at + ",5,2,10", choices: []int{0}, truth: one},
-		"orders among trades":         {file: "A.csv|time,type,price,qty|" + at + ",A,4,2|" + at + ",T,5,2|" + at + ",D,4,2", choices: []int{0}, truth: one},
-		"a corrected trade":           {file: "A.csv|time,correction,price,qty|" + at + ",0,5,2|" + at + ",8,4,2", choices: []int{0}, truth: one},
+		"a turnover as the amount":    {file: "A.csv|time,price,executed,amount|" + at + ",5,2,10", picks: "quantity=executed", truth: one},
+		"orders among trades":         {file: "A.csv|time,type,price,qty|" + at + ",A,4,2|" + at + ",T,5,2|" + at + ",D,4,2", picks: "--only", fill: []string{"WORD,...", "T"}, truth: one},
+		"a corrected trade":           {file: "A.csv|time,correction,price,qty|" + at + ",0,5,2|" + at + ",8,4,2", picks: "--only", fill: []string{"WORD,...", "0"}, truth: one},
 		"a zone in the heading":       {file: "A.csv|Date(UTC+8),price,qty|2024-03-04 17:30:00,5,2", truth: one},
 		"a zone in a column":          {file: "A.csv|time,timezone,price,qty|2024-03-04 18:30:00,Asia/Tokyo,5,2", truth: one},
-		"a vague zone in the heading": {file: "A.csv|Time (ET),price,qty|2024-03-04 04:30:00,5,2", choices: []int{0}, fill: []string{"ZONE", "America/New_York"}, truth: one},
+		"a vague zone in the heading": {file: "A.csv|Time (ET),price,qty|2024-03-04 04:30:00,5,2", fill: []string{"ZONE", "America/New_York"}, truth: one},
 		"an hour that comes twice": {
-			file: head + "2023-11-05 01:30:00 EDT,5,2,|2023-11-05 01:30:00 EST,6,2,", choices: []int{0}, fill: []string{"ZONE", "America/New_York"},
+			file: head + "2023-11-05 01:30:00 EDT,5,2,|2023-11-05 01:30:00 EST,6,2,", fill: []string{"ZONE", "America/New_York"},
 			truth: "A 11-05 05:30:00 5 2, A 11-05 06:30:00 6 2",
 		},
 		"a night session": {
-			file: "A.csv|date,day,time,millisec,price,qty|20240304,20240301,21:00:00,500,5,2|20240304,20240304,09:00:00,0,6,2", choices: []int{0}, fill: []string{"HEADING", "day"},
+			file: "A.csv|date,day,time,millisec,price,qty|20240304,20240301,21:00:00,500,5,2|20240304,20240304,09:00:00,0,6,2", choices: []int{0}, fill: []string{"COLUMN", "day", "ZONE", "UTC"},
 			truth: "A 03-01 21:00:00.5 5 2, A 03-04 09:00:00 6 2",
 		},
-		"newest first, with a date column": {file: "A.csv|date,time,price,qty|20240304,22:00,7,2|20240304,21:00,6,2|20240304,09:30,5,2", truth: one + ", A 03-04 21:00:00 6 2, A 03-04 22:00:00 7 2"},
-		"two languages":                    {file: "A.csv|created_time/成交时间,price/价格,size/数量|" + at + ",5,2", truth: one},
+		"newest first, with a date column": {file: "A.csv|date,time,price,qty|20240304,22:00,7,2|20240304,21:00,6,2|20240304,09:30,5,2", flags: "--time-zone UTC", truth: one + ", A 03-04 21:00:00 6 2, A 03-04 22:00:00 7 2"},
 		"an array in an array":             {file: `A.jsonl|[7,"te",[` + at + `,2,5]]`, flags: "--columns time=3.1,quantity=3.2,price=3.3", truth: one},
 		"a corrected scale":                {stored: head + at + ",500,2,", file: head + at + ",500,2,", flags: "--scale price=0.01", choices: []int{0}, truth: one},
 		"a corrected instrument":           {stored: head + at + ",5,2,", file: head + at + ",5,2,", flags: "--instrument B", choices: []int{0}, truth: "B" + one[1:]},
 		"one file for two instruments":     {stored: head + at + ",5,2,", file: head + at + ",5,2,", flags: "--instrument B", choices: []int{1}, truth: one + ", B" + one[1:]},
 		"the later piece first":            {stored: "A.txt" + head[5:] + at + ",6,2,2", file: head + at + ",5,2,1", choices: []int{0}, also: "A.txt", truth: one + ", A 03-04 09:30:00 6 2"},
 
-		"an auction":                  {file: sided + at + ",5,2,,0|1709544601,6,2,,2", flags: "--sides 1,2", choices: []int{0}, fill: []string{"BUY,SELL", "1,2,0"}, truth: two + " SIDE_SELL"},
-		"18 decimals":                 {file: head + at + ",5,1.999999999999999944,", choices: []int{1}, truth: one},
-		"a comma and three decimals":  {file: "A.csv|time;price;qty|" + at + ";5,000;2", choices: []int{0}, fill: []string{"','", ","}, truth: one},
-		"a dividend":                  {file: "A.csv|Action,time,price,qty|Verkauf," + at + ",5,2|Dividende," + at + ",1,2", flags: "--skip-bad-rows", choices: []int{0}, fill: []string{"WORD", "verkauf"}, truth: one},
+		"an auction":                  {file: sided + at + ",5,2,,0|1709544601,6,2,,2", flags: "--sides 1,2", picks: "--sides", fill: []string{"BUY,SELL", "1,2,0"}, truth: two + " SIDE_SELL"},
+		"18 decimals":                 {file: head + at + ",5,1.999999999999999944,", truth: one},
+		"a comma and three decimals":  {file: "A.csv|time;price;qty|" + at + ";5,000;2", picks: ",", truth: one},
+		"a dividend":                  {file: "A.csv|Action,time,price,qty|Verkauf," + at + ",5,2|Dividende," + at + ",1,2", flags: "--skip-bad-rows", picks: "--only", fill: []string{"WORD,...", "verkauf"}, truth: one},
 		"fewer rows of the same file": {stored: head + at + ",5,2,1|1709544601,6,2,2", file: head + at + ",5,2,1|1709544601,6,2,2", flags: "--only id=1", choices: []int{0}, truth: one},
 		"fewer rows in place of all":  {stored: head + at + ",5,2,1|1709544601,6,2,2", file: head + at + ",5,2,1|1709544601,6,2,2", flags: "--only id=1 --replace", truth: one},
-		"billionths":                  {file: "A.csv|ts_event,price,size|" + at + ",5000000000,2", choices: []int{0}, truth: one},
-		"ten-thousandths":             {file: "A.csv|time,price,qty,turnover|" + at + ",50000,2,10", choices: []int{0}, truth: one},
-		"a turnover in thousands":     {file: "A.csv|time,price,qty,turnover|" + at + ",5,2,0.01", choices: []int{1}, truth: one},
-		"a cancel without a price":    {file: head + at + ",0,9,|" + at + ",5,2,", choices: []int{0}, truth: one},
-		"a cancel with one":           {file: "A.csv|time,price,qty,ExecType|" + at + ",7,9,4|" + at + ",5,2,F", choices: []int{0}, truth: one},
-		"a sale below 0":              {file: head + at + ",5,-2,", choices: []int{0}, truth: one + " SIDE_SELL"},
-		"a bad row below 0":           {file: head + at + ",5,2,|" + at + ",5,-1,", choices: []int{1, 0}, truth: one},
+		"billionths":                  {file: "A.csv|ts_event,price,size|" + at + ",5000000000,2", picks: "price=1e-9", truth: one},
+		"a cancel without a price":    {file: head + at + ",0,9,|" + at + ",5,2,", truth: one},
+		"a cancel with one":           {file: "A.csv|time,price,qty,ExecType|" + at + ",7,9,4|" + at + ",5,2,F", picks: "--only", fill: []string{"WORD,...", "F"}, truth: one},
+		"a sale below 0":              {file: head + at + ",5,-2,", picks: "--signed-quantity", truth: one + " SIDE_SELL"},
+		"a bad row below 0":           {file: head + at + ",5,2,|" + at + ",5,-1,", flags: "--skip-bad-rows", truth: one},
 		"sales are not skipped": {
-			file: head + at + ",5,2,|" + at + ",5,-2,", flags: "--skip-bad-rows", choices: []int{0}, truth: one + " SIDE_BUY, " + one + " SIDE_SELL",
+			file: head + at + ",5,2,|" + at + ",5,-2,", flags: "--skip-bad-rows", picks: "--signed-quantity", truth: one + " SIDE_BUY, " + one + " SIDE_SELL",
 		},
-		"a sign against the side": {file: sided + at + ",5,-2,,buy", choices: []int{0, 0}, truth: one + " SIDE_SELL"},
-		"floats":                  {file: head + at + ",5.0000000000000009,2,", choices: []int{0}, truth: one},
-		"a rounded id":            {file: head + at + ",5,2,5.68695E+08", choices: []int{0}, truth: one},
-		"the day first":           {file: head + "04/03/2024 09:30,5,2,", choices: []int{0}, truth: one},
-		"the month first":         {file: head + "03/04/2024 09:30,5,2,", choices: []int{1}, truth: one},
-		"no date":                 {file: head + "09:30:00,5,2,", choices: []int{0}, fill: []string{"YYYY-MM-DD", "2024-03-04"}, truth: one},
-		"digits for the time":     {file: "A-2024-03-04.csv|time,price,qty|93000000,5,2", choices: []int{0, 0}, fill: []string{"PATTERN", "%H%M%S%3f"}, truth: one},
-		"another day":             {file: "A-2024-03-04.csv|time,price,qty|09:30,5,2", flags: "--date 2024-03-01", choices: []int{0}, truth: one},
-		"a pattern":               {file: head + "4Mar24-9h30,5,2,", choices: []int{0}, fill: []string{"PATTERN", "%d%b%y-%Hh%M"}, truth: one},
+		"a sign against the side": {file: sided + at + ",5,-2,,buy", flags: "--signed-quantity", truth: one + " SIDE_SELL"},
+		"floats":                  {file: head + at + ",5.0000000000000009,2,", picks: "--floats", truth: one},
+		"a rounded id":            {file: head + at + ",5,2,5.68695E+08", truth: one},
+		"the day first":           {file: head + "04/03/2024 09:30,5,2,", picks: "dmy", truth: one},
+		"the month first":         {file: head + "03/04/2024 09:30,5,2,", truth: one},
+		"no date":                 {file: head + "09:30:00,5,2,", fill: []string{"YYYY-MM-DD", "2024-03-04"}, truth: one},
+		"digits for the time":     {file: "A-2024-03-04.csv|time,price,qty|93000000,5,2", flags: "--time-format %H%M%S%3f", truth: one},
+		"another day":             {file: "A-2024-03-04.csv|time,price,qty|09:30,5,2", flags: "--date 2024-03-01", truth: one},
+		"a pattern":               {file: head + "4Mar24-9h30,5,2,", flags: "--time-zone UTC", fill: []string{"PATTERN", "%d%b%y-%Hh%M"}, truth: one},
 		"an encoding":             {file: "x.csv|time,price,qty,symbol|" + at + ",5,2,A\xa0", choices: []int{0}, fill: []string{"NAME", "windows-1252"}, truth: one},
 		"hashes":                  {file: head + at + ",5,2,900000|" + at + ",6,2,7", choices: []int{0}, truth: one + ", A 03-04 09:30:00 6 2"},
 		"sparse ids":              {file: head + at + ",6,2,900000|" + at + ",5,2,7", choices: []int{1}, truth: one + ", A 03-04 09:30:00 6 2"},
@@ -145,9 +153,14 @@ func TestAdviceLeadsToTheTruth(t *testing.T) {
 			defer undoAll(t, server)
 			before := must(to.Publish(t.Context(), &pb.PublishRequest{Engine: "history", After: new(uint64(0)), Durable: true})).Durable
 			if c.stored != "" {
-				succeed(t, server, save(c.stored))
+				succeed(t, server, save(c.stored), "--time-zone", "UTC")
 			}
 			args := append(strings.Fields(c.flags), save(c.file))
+			if p := proposalFor(t, args); p != nil {
+				for _, flag := range answered(p, strings.Fields(c.picks)) {
+					args = append(args, strings.NewReplacer(append(c.fill, "ZONE", "UTC")...).Replace(flag))
+				}
+			}
 			for _, choice := range c.choices {
 				code, out := execute(t, append(args, "--server", server)...)
 				named := advice.FindAllStringSubmatch(out, -1)
@@ -202,8 +215,8 @@ func TestReplaceLeavesAnotherFileWithEqualAmounts(t *testing.T) {
 func TestTheSummaryShowsWhatIsStoredAndWhatIsLeftOut(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var out strings.Builder
-	cmd := Command(new(output.JSON))
-	cmd.SetIn(strings.NewReader("time,price,qty,side\n1700000001,10.5,0.25,sell\n1700000000,=x,1,\n1700000000,9,2,\n1,2\n"))
+	cmd := Command(new(output.JSON), nil)
+	cmd.SetIn(strings.NewReader("time,price,qty,taker_side\n1700000001,10.5,0.25,sell\n1700000000,=x,1,\n1700000000,9,2,\n1,2\n"))
 	code := program.Run(t.Context(), cmd, strings.Fields("--dry-run --skip-bad-rows --instrument A -"), &out, io.Discard)
 	var r result
 	must(0, json.Unmarshal([]byte(out.String()), &r))

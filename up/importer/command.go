@@ -1,18 +1,20 @@
 package importer
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/text/encoding/htmlindex"
+	"golang.org/x/term"
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
@@ -41,15 +43,16 @@ type flags struct {
 	undo                []string
 }
 
-// Command returns the command "import".
-func Command(format *output.Format) *cobra.Command {
+// Command returns the command "import". typed is the program's whole command line, which it prints again with further flags.
+func Command(format *output.Format, typed []string) *cobra.Command {
 	f := flags{Options: tradefile.Options{Columns: make(map[string]string), Scale: make(map[string]int)}}
 	cmd := &cobra.Command{
 		Use:   "import --dir DIR | --server HOST:PORT FILE...",
 		Short: "Load trades from CSV, JSON or Parquet, or take an import back",
 		Long: "Load trades from CSV, JSON or Parquet, or take an import back.\n\n" +
 			"Files may be in gzip or zip, and - is standard input.\n" +
-			"It finds the columns, the unit of time, the tick and the lot, and checks all rows before it stores one.\n" +
+			"Unless a file has a known layout or only plain headings, it shows the columns and prints the command that reads them. At a terminal it asks.\n" +
+			"It checks all rows before it stores one.\n" +
 			"It skips the trades that are stored already, so after an interruption, run it again.\n" +
 			"The trades get a cluster of their own, which \"up --dir DIR\" serves beside your engine's.",
 		Example: "  countinghouse import --dir data BTCUSDT-trades-2025-01.zip\n" +
@@ -58,19 +61,7 @@ func Command(format *output.Format) *cobra.Command {
 			"  countinghouse import --dir data --undo 2",
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, paths []string) error {
-			f.namesEngine = cmd.Flags().Changed("engine")
-			f.NoSales = cmd.Flags().Changed("signed-quantity") && !f.SignedQuantity
-			if err := cmp.Or(f.checkTask(paths), f.complete()); err != nil {
-				return fmt.Errorf("%w: %w", program.ErrUsage, err)
-			}
-			j := newJob(&f, output.New(*format, cmd.OutOrStdout(), cmd.ErrOrStderr()))
-			j.stdin = cmd.InOrStdin()
-			defer j.sorter.close()
-			defer j.print.Done()
-			if err := j.run(cmd.Context(), paths, cmd.ErrOrStderr()); err != nil {
-				return err
-			}
-			return j.showResult()
+			return f.converse(cmd, *format, cutLine(typed, paths), paths)
 		},
 	}
 	fs := cmd.Flags()
@@ -82,24 +73,22 @@ func Command(format *output.Format) *cobra.Command {
 	fs.BoolVar(&f.lists, "list", false, "show the imports, with their numbers")
 	fs.StringSliceVar(&f.undo, "undo", nil, "`imports` to take back, by their numbers or files; any files that you name take their place")
 	fs.BoolVar(&f.replace, "replace", false, "let each file take the place of its earlier import")
-	fs.BoolVar(&f.skipsBadRows, "skip-bad-rows", false, "leave out the rows that are damaged or no trades, and save them to a file in --dir; with --dry-run or --server, in the working directory")
+	fs.BoolVar(&f.skipsBadRows, "skip-bad-rows", false, "leave out the rows that are damaged, and save them to a file in --dir; with --dry-run or --server, in the working directory")
 	fs.Func("only", "`COLUMN=WORD,...`: read only the rows with one of these words, and count the others; repeat it for further columns", f.addChoice)
-	fs.StringVar(&f.Instrument, "instrument", "", "`name` of the instrument (default: from a column, or the file's name)")
-	fs.Func("columns", "`ROLE=COLUMN,...` with a heading, a number from 1, or nothing for none; suffix and ignore take several, as in a+b; the roles are "+strings.Join(tradefile.Roles(), ", "), f.addColumns)
-	fs.Func("time-zone", "`zone` of the times that name none, such as Europe/London (default: UTC)", func(name string) (err error) {
-		f.Zone, err = time.LoadLocation(name)
-		return err
-	})
+	fs.StringVar(&f.Instrument, "instrument", "", "`name` of the instrument (default: from a column)")
+	fs.BoolVar(&f.FromName, "instrument-from-name", false, "take the instrument from the beginning of each file's name, as for a venue's public dump")
+	fs.Func("columns", "`ROLE=COLUMN,...` with a heading, a number from 1, or nothing for none; suffix, fields and ignore take several, as in a+b; the roles are "+strings.Join(tradefile.Roles(), ", "), f.addColumns)
+	fs.Func("time-zone", "`zone` of the times that name none, such as UTC, +08:00 or Europe/London", f.setZone)
 	fs.StringVar(&f.DateOrder, "date-order", "", "`dmy or mdy`, for dates like 01/02/2025")
 	fs.StringVar(&f.Date, "date", "", "`day` of times without one, such as 2025-01-31, or \"name\" for the date in each file's name")
 	fs.Func("time-format", "`pattern` of the times, as for strftime: %d.%m.%Y %H:%M:%S.%f; %3f is milliseconds, and %s the seconds since midnight", func(text string) (err error) {
 		f.TimeFormat, err = tradefile.ParsePattern(text)
 		return err
 	})
-	fs.Func("encoding", "`name` of the files' encoding, such as gbk or windows-1252 (default: UTF-8, UTF-16, or GBK with a known heading)", f.setEncoding)
+	fs.Var(&f.Encoding, "encoding", table.EncodingHelp)
 	fs.Func("scale", "`ROLE=UNIT,...` if price or quantity counts a power of ten, such as price=1e-9", f.addScales)
 	fs.BoolVar(&f.SignedQuantity, "signed-quantity", false, "read a quantity below 0 as a taker's sale, and the others as purchases; with =false, such a row is bad")
-	fs.Func("sides", "`BUY,SELL[,NEITHER]`: the file's words for the sides, such as 1,2,0", f.setSides)
+	fs.Func("sides", "`BUY,SELL[,NEITHER]`: the file's words for the sides, such as 1,2,0 or B+BC,S+SS; a column side is then the taker's", f.setSides)
 	fs.BoolVar(&f.ZeroPrices, "zero-prices", false, "take rows with the price 0 for trades")
 	fs.StringVar(&f.order, "order", "", "`ids or lines`: what orders the trades of one time (default: ids if they rise with the time)")
 	fs.BoolVar(&f.Floats, "floats", false, "take the noise off printed floating-point numbers: read 236.61000000000001 as 236.61")
@@ -113,6 +102,50 @@ func Command(format *output.Format) *cobra.Command {
 	fs.StringVar(&f.equalRows, "equal-rows", "", "`same or distinct`: whether equal rows are one trade: without ids where two files meet, or with one id at two times (default: refuse them)")
 	program.Once(fs, "server", "instrument", "base", "quote")
 	return cmd
+}
+
+// converse runs the command. After a proposal it prints the command that works, or at a terminal asks and runs that.
+func (f *flags) converse(cmd *cobra.Command, format output.Format, line commandLine, paths []string) error {
+	stdin, isFile := cmd.InOrStdin().(*os.File)
+	_, isWatched := output.Width(cmd.ErrOrStderr())
+	asks := isFile && term.IsTerminal(int(stdin.Fd())) && isWatched && format == output.Human && !slices.Contains(paths, tradefile.Stdin)
+	p, replies := output.New(format, cmd.OutOrStdout(), cmd.ErrOrStderr()), bufio.NewScanner(cmd.InOrStdin())
+	for {
+		err := f.runOnce(cmd, p, paths)
+		proposal, isProposal := errors.AsType[*tradefile.Proposal](err)
+		switch {
+		case !isProposal:
+			return err
+		case format == output.JSON:
+			return errors.Join(err, p.JSON(map[string]any{"proposal": proposal, "commands": offers(proposal, line)}))
+		case !asks:
+			return fmt.Errorf("%w.\n\n%s", err, explain(proposal, line))
+		}
+		p.Note("%v.\n", err)
+		more, err := interview(cmd.Context(), proposal, line, replies, cmd.ErrOrStderr())
+		if err == nil {
+			line, err = line.with(more...), cmd.Flags().Parse(more)
+		}
+		if err != nil {
+			return program.Exit(program.ExitUsage, err)
+		}
+	}
+}
+
+func (f *flags) runOnce(cmd *cobra.Command, p *output.Printer, paths []string) error {
+	f.namesEngine = cmd.Flags().Changed("engine")
+	f.NoSales = cmd.Flags().Changed("signed-quantity") && !f.SignedQuantity
+	if err := cmp.Or(f.checkTask(paths), f.complete()); err != nil {
+		return fmt.Errorf("%w: %w", program.ErrUsage, err)
+	}
+	j := newJob(f, p)
+	j.stdin = cmd.InOrStdin()
+	defer j.sorter.close()
+	defer p.Done()
+	if err := j.run(cmd.Context(), paths, cmd.ErrOrStderr()); err != nil {
+		return err
+	}
+	return j.showResult()
 }
 
 // parseStep returns zero for a flag that was not given.
@@ -132,6 +165,10 @@ func (f *flags) addColumns(list string) error {
 		role, column, hasSign := strings.Cut(strings.TrimSpace(pair), "=")
 		if !hasSign || !slices.Contains(tradefile.Roles(), role) {
 			return fmt.Errorf("write it like time=1,price=Rate; the roles are %s", strings.Join(tradefile.Roles(), ", "))
+		}
+		isList := role == "suffix" || role == "fields" || role == "ignore"
+		if isList && column != "" && f.Columns[role] != "" {
+			column = f.Columns[role] + "+" + column
 		}
 		f.Columns[role] = column
 	}
@@ -178,13 +215,13 @@ func (f *flags) addScales(list string) error {
 	return nil
 }
 
-func (f *flags) setEncoding(name string) (err error) {
-	if strings.HasPrefix(strings.ToLower(name), "utf") { // the reader finds those, and has decoded UTF-16 before
+func (f *flags) setZone(name string) (err error) {
+	if f.Zone = tradefile.ZoneNamed(name); f.Zone != nil {
 		return nil
 	}
-	f.Encoding, err = htmlindex.Get(name)
-	if err != nil {
-		return errors.New("use a name such as gbk, big5, shift_jis, euc-kr or windows-1252")
+	f.Zone, err = time.LoadLocation(name)
+	if err != nil || name == "" {
+		return errors.New("write it like UTC, +08:00 or America/New_York")
 	}
 	return nil
 }
@@ -231,6 +268,8 @@ func (f *flags) complete() (err error) {
 		return fmt.Errorf("--date-order %s: use dmy or mdy", f.DateOrder)
 	case !slices.Contains([]string{"", equalAreSame, equalAreDistinct}, f.equalRows):
 		return fmt.Errorf("--equal-rows %s: use same or distinct", f.equalRows)
+	case f.Instrument == "NAME":
+		return errors.New("--instrument: write the instrument's name in place of NAME")
 	case strings.Contains(f.Instrument, "="):
 		return fmt.Errorf("--instrument %s: give only the name, and the tick with --tick", f.Instrument)
 	}

@@ -17,8 +17,8 @@ import (
 // file is a file that was read, or a member of an archive.
 type file struct {
 	tradefile.Found
-	series []*series
-	digest uint64 // see entry
+	series          []*series
+	digest, details uint64 // see entry
 }
 
 // series is the trades of one instrument in one file.
@@ -76,6 +76,9 @@ func (j *job) readFile(ctx context.Context, name string, from io.Reader) (err er
 			own[s.market.name], f.series, j.series = s, append(f.series, s), append(j.series, s)
 		}
 		f.digest += digestOf(t)
+		if t.Details != "" {
+			f.details += detailsDigest(t)
+		}
 		return cmp.Or(ctx.Err(), j.addRow(s, t, line))
 	})
 	if err != nil {
@@ -112,7 +115,7 @@ func (j *job) addRow(s *series, t tradefile.Trade, line int) error {
 }
 
 func (s *series) note(t tradefile.Trade, line int) {
-	if t.ID != "" && t.ID == s.previous.ID && t != s.previous {
+	if t.ID != "" && t.ID == s.previous.ID && (bare(t) != bare(s.previous) || t.Side != s.previous.Side) {
 		s.reusesID = line
 		s.sharesIDs = s.sharesIDs || amountsDigest(t) != amountsDigest(s.previous)
 	}
@@ -148,7 +151,7 @@ func (j *job) endSeries(s *series, f *file) {
 
 // entry has complete claims only after job.check. They are sorted by instrument.
 func (f *file) entry() *entry {
-	e := &entry{Path: pathOf(f.Name), Digest: f.digest, Checksum: f.Checksum, Rows: f.Rows, LacksZone: f.LacksZone}
+	e := &entry{Path: pathOf(f.Name), Digest: f.digest, Details: f.details, Checksum: f.Checksum, Rows: f.Rows, LacksZone: f.LacksZone}
 	for _, s := range f.series {
 		e.Claims = append(e.Claims, s.claim)
 	}

@@ -131,9 +131,11 @@ func (c intercepted) Publish(ctx context.Context, req *pb.PublishRequest) (*pb.S
 	return c.sidecarCalls.Publish(ctx, req)
 }
 
+// execute reads the instrument in a file's name.
 func execute(t *testing.T, args ...string) (int, string) {
 	var out strings.Builder
-	code := program.Run(t.Context(), Command(new(output.Human)), args, &out, &out)
+	args = append([]string{"--instrument-from-name"}, args...)
+	code := program.Run(t.Context(), Command(new(output.Human), args), args, &out, &out)
 	return code, out.String()
 }
 

@@ -143,7 +143,7 @@ func (j *job) marketsOfFiles() []*market {
 
 // bare returns what every file states of a trade.
 func bare(t tradefile.Trade) tradefile.Trade {
-	t.ID, t.Side = "", 0
+	t.ID, t.Side, t.Details = "", 0, ""
 	return t
 }
 

@@ -35,7 +35,8 @@ func (j *job) addByID(in *instant, s *share, rows []row) error {
 			continue
 		}
 		t := in.trades[i]
-		if !agree(r.Trade, t.Trade) {
+		hasOtherDetails := r.series == t.series && r.Details != t.Details
+		if !agree(r.Trade, t.Trade) || hasOtherDetails {
 			return j.errOtherTrade(r, t)
 		}
 		onlyIDTells := i >= s.from || s.has[i] || r.relationTo(t.origin) == touching
@@ -57,6 +58,8 @@ func (j *job) errOtherTrade(r, earlier row) error {
 		difference = fmt.Sprintf("the price %s here, and %s", r.Price, earlier.Price)
 	} else if r.Quantity != earlier.Quantity {
 		difference = fmt.Sprintf("the quantity %s here, and %s", r.Quantity, earlier.Quantity)
+	} else if r.Side == earlier.Side {
+		difference = "other accounts, orders, fees or fields here than"
 	}
 	advice := "If the ids are not those of trades, give --columns id="
 	if r.series != earlier.series {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -16,13 +17,17 @@ import (
 	"github.com/countinghouse/countinghouse/feed"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/record"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 	"github.com/countinghouse/countinghouse/up"
+	"github.com/countinghouse/countinghouse/up/tradefile"
 )
 
 const (
 	// requestTrades is the most trades of one request. Each is a transaction.
 	requestTrades = 1 << 13
+	// Each detailsBytes of accounts, orders, fees and fields count as one more.
+	detailsBytes = 64
 	// A call gets callWait for each attempt, and is repeated for outageWait.
 	callWait, outageWait = 20 * time.Second, time.Minute
 )
@@ -88,12 +93,15 @@ type publisher struct {
 	events   int // in next
 	sending  errgroup.Group
 	done     int64 // trades and busts
+	// undoesDetails means that a stored trade may have more than was read of it.
+	undoesDetails bool
 }
 
 func (p *publisher) publishRun(ctx context.Context) error {
 	begins := &beginning{At: time.Now()}
 	for _, e := range p.undone {
 		begins.Undoes = append(begins.Undoes, e.number)
+		p.undoesDetails = p.undoesDetails || e.Details != 0
 	}
 	notes := []note{{Begins: begins}}
 	for _, e := range p.entries {
@@ -131,7 +139,7 @@ func (p *publisher) addInstant(ctx context.Context, in *instant) error {
 	isStoredAs := func(stored, r row) bool {
 		return stored.Trade == r.Trade && stored.origin == p.series[r.series].storedOrigin(r)
 	}
-	if slices.EqualFunc(in.busts, added, isStoredAs) { // a corrected file changes few instants
+	if !p.undoesDetails && slices.EqualFunc(in.busts, added, isStoredAs) { // a corrected file changes few instants
 		return nil
 	}
 	for _, r := range in.busts {
@@ -143,15 +151,49 @@ func (p *publisher) addInstant(ctx context.Context, in *instant) error {
 	}
 	for _, r := range added {
 		trade, data := in.market.tradeOf(r), p.series[r.series].storedOrigin(r).data()
-		trade.TradeId = numberOf(r.ID)
-		if trade.TradeId == 0 {
-			trade.TradeText = r.ID
+		trade.TradeId, trade.TradeText = idOf(r.ID)
+		event := &pb.Event{Instrument: in.market.name, Data: data, Body: &pb.Event_Trade{Trade: trade}}
+		if r.Details != "" {
+			addDetails(event, r.Details)
+			p.events += len(r.Details) / detailsBytes
 		}
-		if err := p.add(ctx, r.Time, &pb.Event{Instrument: in.market.name, Data: data, Body: &pb.Event_Trade{Trade: trade}}); err != nil {
+		if err := p.add(ctx, r.Time, event); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// idOf returns the number that an id spells, or else its text.
+func idOf(id string) (uint64, string) {
+	if n := numberOf(id); n != 0 {
+		return n, ""
+	}
+	return 0, id
+}
+
+func addDetails(e *pb.Event, d tradefile.Details) {
+	t := e.GetTrade()
+	maker, taker, areBuyerAndSeller, fields := d.Unpack()
+	t.MakerAccount, t.MakerAccountText = idOf(maker.Account)
+	t.TakerAccount, t.TakerAccountText = idOf(taker.Account)
+	t.MakerOrderId, t.MakerOrderText = idOf(maker.Order)
+	t.TakerOrderId, t.TakerOrderText = idOf(taker.Order)
+	t.MakerFee, t.MakerFeeAsset = feeOf(maker)
+	t.TakerFee, t.TakerFeeAsset = feeOf(taker)
+	t.NoTaker = areBuyerAndSeller
+	t.TakerSideUnknown = t.TakerSide == 0 && !areBuyerAndSeller && maker.Account != "" && taker.Account != ""
+	if fields != "" {
+		e.Fields = maps.Collect(fields.All())
+	}
+}
+
+// feeOf keeps a fee without an asset exact too. Readers show no asset for record.NoCurrency.
+func feeOf(p tradefile.Party) (amount, asset string) {
+	if p.Fee == "" {
+		return "", ""
+	}
+	return p.Fee, cmp.Or(p.FeeAsset, record.NoCurrency)
 }
 
 // tradeOf returns what a trade and its bust have in common.

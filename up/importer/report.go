@@ -85,7 +85,7 @@ func (j *job) showFile(f tradefile.Found) {
 		}
 	}
 	j.print.Line("%s: %s rows", f.Name, output.Count(f.Rows))
-	for _, fact := range [][2]string{{"layout", f.Dump}, {"columns", strings.Join(columns, ",")}, {"ignored", strings.Join(f.Ignored, ",")}, {"times", f.Times}, {"assumed", f.Assumed}} {
+	for _, fact := range [][2]string{{"layout", f.Dump}, {"columns", strings.Join(columns, ",")}, {"ignored", strings.Join(f.Ignored, ",")}, {"times", f.Times}} {
 		if fact[1] != "" {
 			j.print.Line("  %-8s %s", fact[0], fact[1])
 		}

@@ -8,16 +8,16 @@ const (
 	reusedBytesMin, reusedBytesMax = 64 << 20, 256 << 20
 	reusedBytesOfARow              = 400
 	keptBytesOfARow                = 100
-	copiesOfAnID                   = 6
+	copiesOfAText                  = 6
 )
 
-// neededBytes estimates what storing some rows takes, whose ids have idBytes on average.
-func neededBytes(rows, idBytes int64) int64 {
+// neededBytes estimates what storing some rows takes, whose ids and details have textBytes on average.
+func neededBytes(rows, textBytes int64) int64 {
 	if rows == 0 {
 		return 0
 	}
 	reused := min(reusedBytesMin+rows*reusedBytesOfARow, reusedBytesMax)
-	return reused + rows*(keptBytesOfARow+copiesOfAnID*idBytes)
+	return reused + rows*(keptBytesOfARow+copiesOfAText*textBytes)
 }
 
 // checkRoom refuses a run that may not fit. What it adds to an existing cluster could not be removed again.
@@ -25,5 +25,5 @@ func (j *job) checkRoom() error {
 	if !j.extendsLocal {
 		return nil
 	}
-	return up.CheckRoom(j.dir, neededBytes(j.added+j.busted, j.sorter.meanIDBytes()))
+	return up.CheckRoom(j.dir, neededBytes(j.added+j.busted, j.sorter.meanTextBytes()))
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"os"
 	"slices"
 
@@ -18,6 +17,8 @@ import (
 const (
 	// runRows is how many rows are sorted in memory.
 	runRows = 1 << 17
+	// runDetailsBytes ends a run of rows with many fields sooner.
+	runDetailsBytes = 32 << 20
 	// mergeBytes is shared by the buffers of all runs.
 	mergeBytes = 4 << 20
 )
@@ -48,6 +49,7 @@ type sorter struct {
 	dir     string
 	rowsMax int   // of a run
 	rows    []row // the next run
+	details int   // its bytes of Details
 	file    *os.File
 	runs    []*io.SectionReader
 	size    int64 // of the file
@@ -55,8 +57,8 @@ type sorter struct {
 }
 
 func (s *sorter) add(r row) error {
-	s.rows = append(s.rows, r)
-	if len(s.rows) < s.rowsMax {
+	s.rows, s.details = append(s.rows, r), s.details+len(r.Details)
+	if len(s.rows) < s.rowsMax && s.details < runDetailsBytes {
 		return nil
 	}
 	return s.spill()
@@ -80,7 +82,7 @@ func (s *sorter) spill() (err error) {
 	}
 	s.runs = append(s.runs, io.NewSectionReader(s.file, begin, s.size-begin))
 	s.count += int64(len(s.rows))
-	s.rows = s.rows[:0]
+	s.rows, s.details = s.rows[:0], 0
 	return out.Flush()
 }
 
@@ -106,8 +108,8 @@ func (s *sorter) each(yield func(row) error) error {
 	return nil
 }
 
-// meanIDBytes is valid after each, and rounds down.
-func (s *sorter) meanIDBytes() int64 { return max(s.size/max(s.count, 1)-headBytes, 0) }
+// meanTextBytes is valid after each, and rounds down.
+func (s *sorter) meanTextBytes() int64 { return max(s.size/max(s.count, 1)-headBytes, 0) }
 
 func (s *sorter) close() {
 	if s.file != nil {
@@ -116,8 +118,8 @@ func (s *sorter) close() {
 	s.file, s.rows = nil, nil
 }
 
-// headBytes precede a row's id in the file. The last of them is the id's length.
-const headBytes = 57
+// headBytes precede a row's id and its details in the file. The last three are their lengths.
+const headBytes = 59
 
 var order = binary.LittleEndian
 
@@ -129,28 +131,33 @@ func (r *row) appendTo(b []byte) []byte {
 	b = order.AppendUint32(b, uint32(r.series))
 	b = order.AppendUint32(b, r.nth)
 	b = append(b, r.Price.Scale, r.Quantity.Scale, byte(r.Side), r.edges, byte(len(r.ID)))
-	return append(b, r.ID...)
+	b = order.AppendUint16(b, uint16(len(r.Details)))
+	return append(append(b, r.ID...), r.Details...)
 }
 
 // cursor reads a run.
 type cursor struct {
 	row
-	from *bufio.Reader
-	room [headBytes + math.MaxUint8]byte
+	from  *bufio.Reader
+	head  [headBytes]byte
+	texts []byte
 }
 
 func (c *cursor) next() error {
-	b := c.room[:headBytes]
+	b := c.head[:]
 	_, headErr := io.ReadFull(c.from, b)
-	id := c.room[headBytes:][:b[headBytes-1]]
-	_, idErr := io.ReadFull(c.from, id)
-	if err := cmp.Or(headErr, idErr); err != nil {
+	length := int(b[56]) + int(order.Uint16(b[57:]))
+	c.texts = slices.Grow(c.texts[:0], length)[:length]
+	_, textsErr := io.ReadFull(c.from, c.texts)
+	if err := cmp.Or(headErr, textsErr); err != nil {
 		return fmt.Errorf("read the sorted rows: %w", err)
 	}
 	number := func(i int) int64 { return int64(order.Uint64(b[8*i:])) }
 	c.Time, c.Price.Units, c.Quantity.Units, c.line = number(0), number(1), number(2), number(3)
 	c.market, c.series, c.nth = int32(order.Uint32(b[40:])), int32(order.Uint32(b[44:])), order.Uint32(b[48:])
-	c.Price.Scale, c.Quantity.Scale, c.Side, c.ID = b[52], b[53], record.Side(b[54]), string(id)
+	c.Price.Scale, c.Quantity.Scale, c.Side = b[52], b[53], record.Side(b[54])
+	texts := string(c.texts)
+	c.ID, c.Details = texts[:b[56]], tradefile.Details(texts[b[56]:])
 	c.origin = origin{uint64(number(4)), b[55]}
 	return nil
 }

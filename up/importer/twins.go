@@ -117,12 +117,15 @@ func (j *job) noteOtherName(instrument string, digest uint64) {
 // checkRereading refuses the bytes of an earlier import if they now give other trades, as after a flag was corrected.
 // If it only gives fewer, the others would stay unnoticed.
 func (j *job) checkRereading() error {
-	if j.merge {
-		return nil
-	}
 	for _, f := range j.files {
 		now := f.entry()
-		earlier := those(j.ledger.entries, func(e *entry) bool { return e.Checksum == now.Checksum && e.stands() && !slices.Contains(j.undone, e) })
+		staying := those(j.ledger.entries, func(e *entry) bool { return e.stands() && !slices.Contains(j.undone, e) })
+		same := those(staying, now.hasSameTrades)
+		if now.Details != 0 && len(same) > 0 && same[0].Details != now.Details {
+			return fmt.Errorf("%s: import %d of %s has these trades without the same accounts, orders, fees and fields. To replace them, give --undo %s",
+				f.Name, same[0].number, same[0].label(), numbersOf(same))
+		}
+		earlier := those(staying, func(e *entry) bool { return e.Checksum == now.Checksum && !j.merge })
 		if len(earlier) > 0 && !slices.ContainsFunc(earlier, now.hasSameTrades) {
 			return fmt.Errorf("%s: import %d of %s has read the same bytes as other trades. If it was wrong, give --undo %s, and this reading replaces it. If both are meant, give --merge",
 				f.Name, earlier[0].number, earlier[0].label(), numbersOf(earlier))

@@ -54,30 +54,44 @@ func (r *reader) amount(column int, number string) decimal.Decimal {
 		r.Fail(column, "%.40q would be rounded to 0, because only %d decimals can be stored", r.Text(column), table.DecimalsMax)
 	case r.Round:
 		r.rounded++
+	case r.Floats:
+		r.ask(column, "has too many digits", give("it may be rounded", "--round"))
 	default:
-		r.ask(column, "%.40q has more than %d decimals or %d digits. If a program has printed floating-point numbers, give --floats. To round the column, give --round",
-			r.Text(column), table.DecimalsMax, decimal.DigitsMax)
+		r.ask(column, "has too many digits", give("a program has printed floating-point numbers", "--floats"), give("it may be rounded", "--round"))
 	}
 	return d
 }
 
 func (r *reader) price() decimal.Decimal {
-	number, _ := cutCurrency(r.Text(price))
+	number, unit := cutCurrency(r.Text(price))
 	d := r.amount(price, number)
+	r.checkCurrency(unit)
 	if d.Units == 0 && !r.ZeroPrices {
 		r.Fail(price, "0 is mostly a cancel or a placeholder (--zero-prices takes it for a price, as of a spread)")
 	}
 	return d
 }
 
+// checkCurrency keeps prices in two currencies out of one instrument.
+func (r *reader) checkCurrency(unit string) {
+	if unit == "" {
+		return
+	}
+	if first := r.currencies[r.name]; first == "" {
+		r.currencies[strings.Clone(r.name)] = strings.Clone(unit)
+	} else if first != unit {
+		r.ask(price, "is in another currency than the prices before it", fill("a column tells the instruments apart", "--columns", "suffix=", "COLUMN"))
+	}
+}
+
 func (r *reader) quantity() decimal.Decimal {
 	number, unit := cutCurrency(cutAsset(r.Text(quantity), r.name))
 	d := r.amount(quantity, number)
+	if unit != "" && !r.columns.isGiven(quantity) {
+		r.ask(quantity, "may be money", give("it is the quantity", r.columns.flag(quantity, r.columns.at[quantity])...))
+	}
 	if d.Units == 0 {
 		r.Fail(quantity, "%.40q is not above 0", r.Text(quantity))
-	}
-	if c := r.columns; unit != "" && c.isGuessed(quantity) {
-		r.ask(quantity, "%.40q may be money: give --columns quantity=HEADING. If it is the quantity of %s, give %s", r.Text(quantity), r.name, c.flag(quantity, c.at[quantity]))
 	}
 	return d
 }

@@ -7,39 +7,37 @@ import (
 	"strings"
 )
 
-// dump is a venue's public layout without a header.
+// dump is a venue's public layout. Its other columns are known not to matter.
 type dump struct {
-	name      string
-	row, file *regexp.Regexp // match the first row, with spaces between its cells, and the file's name
-	columns   map[string]string
+	name, columns string
+	first, file   *regexp.Regexp // match the header or else the first row, with spaces between its cells, and the file's name
+	spare         int            // cells that the header does not name
 }
 
-var anyName = regexp.MustCompile(``)
+func known(name, first, columns string) dump {
+	return dump{name: name, columns: columns, first: regexp.MustCompile("^(" + first + ")$")}
+}
 
-// Binance's spot files have one truth value more than those of its futures. Kraken's three numbers could be anybody's, in
-// another order, so the name must be Kraken's too.
+// Binance's spot files have one truth value more than those of its futures.
 var dumps = []dump{
-	{"Binance trades", regexp.MustCompile(`(?i)^(\d\S* ){5}(true|false)( true| false)?$`), anyName,
-		map[string]string{"id": "1", "price": "2", "quantity": "3", "time": "5", "buyer-is-maker": "6"}},
-	{"Binance aggTrades", regexp.MustCompile(`(?i)^(-?\d\S* ){6}(true|false)( true| false)?$`), anyName,
-		map[string]string{"id": "1", "price": "2", "quantity": "3", "time": "6", "buyer-is-maker": "7"}},
-	{"Kraken", regexp.MustCompile(`^\d{10}([.,]\d+)? \d\S* \d\S*$`), regexp.MustCompile(`^[A-Z0-9]{4,}[._ ]`),
-		map[string]string{"time": "1", "price": "2", "quantity": "3"}},
+	known("Binance trades", `(?i)(\d\S* ){5}(true|false)( true| false)?|id price qty (quote|base)_qty time is_buyer_maker( is_best_match)?`, "id=1 price=2 quantity=3 time=5 buyer-is-maker=6"),
+	known("Binance aggTrades", `(?i)(-?\d\S* ){6}(true|false)( true| false)?|agg_trade_id price quantity first_trade_id last_trade_id transact_time is_buyer_maker( is_best_match)?`,
+		"id=1 price=2 quantity=3 time=6 buyer-is-maker=7"),
+	known("Bybit derivatives", `timestamp symbol side size price tickDirection trdMatchID grossValue homeNotional foreignNotional( RPI)?`, "time=1 instrument=2 side=3 quantity=4 price=5 id=7"),
+	{name: "Bybit spot", first: regexp.MustCompile(`^id timestamp price volume side( rpi)?$`), columns: "id=1 time=2 price=3 quantity=4 side=5", spare: 1},
+	{name: krakenQuarterly, first: regexp.MustCompile(`^Price Volume Timestamp Type Miscellaneous Trade ID$`), columns: "price=1 quantity=2 time=3 side=4 id=7", spare: 1},
+	// These three numbers could be anybody's, in another order, so the name must be Kraken's too.
+	{name: "Kraken", first: regexp.MustCompile(`^\d{10}([.,]\d+)? \d\S* \d\S*$`), columns: "time=1 price=2 quantity=3", file: regexp.MustCompile(`^[A-Z0-9]{4,}[._ ]`)},
 }
 
-// bybitSpot is a header that may lack the name of a sixth column, rpi.
-var bybitSpot = []string{"id", "timestamp", "price", "volume", "side"}
-
-// Kraken's quarterly files have a header that leaves out the fifth of their columns.
-var (
-	krakenHeader  = []string{"Price", "Volume", "Timestamp", "Type", "Miscellaneous", "Trade ID"}
-	krakenColumns = []string{"Price", "Volume", "Timestamp", "Type", "Order Type", "Miscellaneous", "Trade ID"}
-)
+// krakenQuarterly has a header that leaves out the fifth of its columns.
+const krakenQuarterly = "Kraken quarterly"
 
 // dumpOf returns the zero value for an unknown layout.
 func dumpOf(path string, first []string) dump {
 	for _, d := range dumps {
-		if d.row.MatchString(strings.Join(first, " ")) && d.file.MatchString(filepath.Base(path)) {
+		hasItsName := d.file == nil || d.file.MatchString(filepath.Base(path))
+		if hasItsName && d.first.MatchString(strings.Join(first, " ")) {
 			return d
 		}
 	}
@@ -68,12 +66,16 @@ var (
 	partition = regexp.MustCompile(`(?i)(?:^|/)(?:symbol|instrument|pair|ticker)=([^/]+)/`)
 )
 
-// instrumentIn returns the instrument that a file's path states, or "".
-func instrumentIn(path string) string {
+// partitionIn returns the instrument that a file's directory states, or "".
+func partitionIn(path string) (name string) {
 	if parts := partition.FindStringSubmatch(path); parts != nil {
-		name, _ := url.PathUnescape(parts[1]) // empty after an error
-		return name
+		name, _ = url.PathUnescape(parts[1]) // empty after an error
 	}
+	return name
+}
+
+// instrumentIn returns the instrument with which a file's name begins, or "".
+func instrumentIn(path string) string {
 	for _, form := range fileNames {
 		parts := form.FindStringSubmatch(filepath.Base(path))
 		if parts != nil && !noInstrument.MatchString(parts[1]) {

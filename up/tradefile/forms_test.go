@@ -2,6 +2,7 @@ package tradefile
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -13,24 +14,29 @@ import (
 
 func TestTwoPairsInManyForms(t *testing.T) {
 	const want = "A B 2024-02-01T13:00:00Z 2.5 3 buy\nC 2024-02-01T13:00:00Z 4 5 sell"
-	const a, c = `{"symbol":"A\u00a0B","ts":1706792400,"px":2.5,"sz":3,"side":"buy"}`, `{"symbol":"C\u200b","ts":1706792400,"px":"4","sz":5,"side":"sell"}`
-	gbk, _ := simplifiedchinese.GBK.NewEncoder().String("symbol,时间,价格,数量,side\nA B,20240201130000000,2.5,3,买\nC,2024.02.01T13:00:00,4,5,卖")
-	byNumber := Options{Columns: map[string]string{"instrument": "1", "time": "2", "price": "3", "quantity": "4"}, SignedQuantity: true}
+	const a, c = `{"symbol":"A\u00a0B","time":1706792400,"px":2.5,"sz":3,"taker_side":"buy"}`, `{"symbol":"C\u200b","time":1706792400,"px":"4","sz":5,"taker_side":"sell"}`
+	gbk, _ := simplifiedchinese.GBK.NewEncoder().String("symbol,时间,价格,数量,taker_side\nA B,20240201130000000,2.5,3,buy\nC,2024.02.01T13:00:00,4,5,sell")
+	inGBK := Options{Zone: time.UTC}
+	if err := inGBK.Encoding.Set("gbk"); err != nil {
+		t.Fatal(err)
+	}
+	byNumber := Options{Columns: map[string]string{"instrument": "1", "time": "2", "price": "3", "quantity": "4", "ignore": "5+6+7+8+9+10+11"}, SignedQuantity: true}
 	for _, form := range []struct {
 		text string
 		Options
 	}{
 		{text: "[" + a + "," + strings.Repeat(" ", 100_000) + c + "]"},
 		{text: "\ufeff[\r\n " + a + "\r\n]\n[]\n[" + c + "]"},
-		{text: `{"id":1,"data":` + a + "}\n" + `{"id":1,"ts":5,"data":` + c + "}"},
-		{text: `{"action":"insert","data":[` + a + "," + strings.Repeat(" ", 100_000) + c + "]}"},
+		{`{"id":1,"data":` + a + "}\n" + `{"id":1,"time":5,"data":` + c + "}", Options{Columns: given("ignore=id+time")}},
+		{`{"action":"insert","data":[` + a + "," + strings.Repeat(" ", 100_000) + c + "]}", Options{Columns: given("ignore=action")}},
 		{text: "{\n \"result\": {\"list\": [\n" + a + ",\n" + c + "]}}"},
-		{text: a[:len(a)-1] + `,"fees":[{"cost":1},{"cost":2}],"info":{"price":9}}` + "\n" + c},
-		{text: gbk},
-		{text: "symbol,time,price,amount,volume,is_buyer_maker\nA B,1706792400,2.5,7.5,3,f\nC,1706792400,4,20,5,t"},
+		{a[:len(a)-1] + `,"fees":[{"cost":1},{"cost":2}],"info":{"price":9}}` + "\n" + c, Options{Columns: given("ignore=info.price")}},
+		{gbk, inGBK},
+		{"\ufeff" + a + "\n" + c, inGBK},
+		{"symbol,time,price,amount,volume,is_buyer_maker\nA B,1706792400,2.5,7.5,3,f\nC,1706792400,4,20,5,t", Options{Columns: given("quantity=volume,ignore=amount+volume")}},
 		{`[["A B",1706792400,2.5,3,0,0,0,0,0,0,0],["C",1706792400,4,-5]]`, byNumber},
 		{`["A B",1706792400,2.5,3]` + "\n" + `["C",1706792400,4,-5]`, byNumber},
-		{`{"event":"hello"}` + "\n" + a + "\n{\"cut\n" + c, Options{Skip: func(BadRow) error { return nil }}},
+		{`{"event":"hello"}` + "\n" + a + "\n{\"cut\n" + c, Options{Skip: skip, Columns: given("ignore=event")}},
 	} {
 		if got, err := rowsOf("x", strings.NewReader(form.text), form.Options); got != want || err != nil {
 			t.Errorf("%.200q: %q, %v", form.text, got, err)
@@ -55,7 +61,7 @@ func TestTimesInAPattern(t *testing.T) {
 		var got string
 		p, err := ParsePattern(c[0])
 		if err == nil {
-			got, err = rowsOf("A.csv", strings.NewReader("time,price,qty\n"+c[1]+",1,1"), Options{TimeFormat: p, Date: "2024-02-01", Zone: berlin(t)})
+			got, err = rowsOf("A.csv", strings.NewReader("time,price,qty\n"+c[1]+",1,1"), Options{Instrument: "A", TimeFormat: p, Date: "2024-02-01", Zone: berlin(t)})
 		}
 		if !strings.Contains(fmt.Sprint(got, err), c[2]) {
 			t.Errorf("%q: %q, %v", c, got, err)
@@ -69,7 +75,7 @@ func TestAFilesNameGivesTheWholeInstrumentOrNone(t *testing.T) {
 		"BTC-USD-0329.csv": "", "btcusd perp.csv": "", "VOD.LSE.csv": "", "TRADES-2024-01.csv": "", "ABC20240304.csv": "",
 		"好运USDT-trades-2024-03.csv": "好运USDT", "all/symbol=A%2FB/part-0.parquet": "A/B",
 	} {
-		if got := instrumentIn(name); got != want {
+		if got := cmp.Or(partitionIn(name), instrumentIn(name)); got != want {
 			t.Errorf("%s: %q, want %q", name, got, want)
 		}
 	}
@@ -77,7 +83,7 @@ func TestAFilesNameGivesTheWholeInstrumentOrNone(t *testing.T) {
 
 func TestAStrayQuoteSkipsNoGoodRows(t *testing.T) {
 	text := "time,price,qty\n1700000000,1,1\n1700000000,\"1,1\n1700000000,1,1"
-	if _, err := rowsOf("A.csv", strings.NewReader(text), Options{Skip: func(BadRow) error { return nil }}); !strings.Contains(fmt.Sprint(err), "line 3") {
+	if _, err := rowsOf("A.csv", strings.NewReader(text), Options{Instrument: "A", Skip: skip}); !strings.Contains(fmt.Sprint(err), "line 3") {
 		t.Error(err)
 	}
 }
@@ -101,7 +107,7 @@ func TestParquetGivesTheTradesOfTheSameCSV(t *testing.T) {
 	if err := parquet.Write(&file, rows, parquet.MaxRowsPerRowGroup(700), parquet.PageBufferSize(1000), parquet.Compression(&parquet.Snappy)); err != nil {
 		t.Fatal(err)
 	}
-	o := Options{Zone: time.FixedZone("", 3600)}
+	o := Options{Instrument: "A", Zone: time.FixedZone("", 3600), Columns: given("side=side")}
 	want, _ := rowsOf("A.csv", strings.NewReader(csv), o)
 	if got, err := rowsOf("A.parquet", bytes.NewReader(file.Bytes()), o); err != nil || got != want {
 		t.Errorf("%.200s, %v", got, err)
@@ -119,7 +125,7 @@ func TestParquetThatEndsInAShortAmountIsWhole(t *testing.T) {
 	if err := parquet.Write(&file, []row{{17e8, 1, 1250}, {17e8, 1, 12}}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := rowsOf("A.parquet", &file, Options{}); err != nil {
+	if _, err := rowsOf("A.parquet", &file, Options{Instrument: "A"}); err != nil {
 		t.Error(err)
 	}
 }

@@ -89,14 +89,9 @@ func (r *reader) passesOver() bool {
 	return true
 }
 
-// ask notes that a flag would read a cell. Unless the row has a fault too, it is a trade, and is never left out.
-func (r *reader) ask(column int, format string, args ...any) {
-	r.questions = append(r.questions, fmt.Errorf("line %d, column %s: %w", r.Line(), r.columns.names[r.columns.at[column]], fmt.Errorf(format, args...)))
-}
-
 var digits = regexp.MustCompile(`\d[\d.,]*`)
 
-// leaveOut passes over the bad row if that was asked for. Otherwise it returns the row's error.
+// leaveOut passes over the bad row if that was asked for. Otherwise it asks.
 func (r *reader) leaveOut() error {
 	cause := r.Err()
 	text, isOfRow := r.Forgive()
@@ -104,22 +99,22 @@ func (r *reader) leaveOut() error {
 	case !isOfRow:
 		return cause
 	case errors.Is(cause, table.ErrMark):
-		return allOf(append(r.questions, fmt.Errorf("give --decimal-mark ',' if a comma precedes the decimals, and otherwise --decimal-mark '.': %w", cause))...)
+		r.note(Question{cause.Error(), []Answer{give("a comma precedes the decimals", "--decimal-mark", ","), give("a point does", "--decimal-mark", ".")}})
+	case r.isTentative: // the fault may be that of the column which stands in
 	case r.Skip == nil:
-		return allOf(append(r.questions, fmt.Errorf("%w. To leave such rows out, give --skip-bad-rows", cause))...)
+		r.note(Question{cause.Error(), []Answer{give("bad rows are to be left out", "--skip-bad-rows")}})
+	case r.survey == nil:
+		r.found.Bad++
+		r.found.count(digits.ReplaceAllString(cause.Error(), "0"), cause.Error())
+		return r.Skip(BadRow{File: r.found.Name, Line: r.Line(), Cause: cause.Error(), Text: text})
 	}
-	r.found.Bad++
-	r.found.count(digits.ReplaceAllString(cause.Error(), "0"), cause.Error())
-	return r.Skip(BadRow{File: r.found.Name, Line: r.Line(), Cause: cause.Error(), Text: text})
+	return nil
 }
 
 // checkLeftOut refuses a file that is misread rather than damaged.
 func (r *reader) checkLeftOut() error {
-	const share = 10 // good rows for each misfit
-	hasManyMisfits := r.misfits > 1 && r.misfits*share > r.found.Rows
-	areAllBad := r.found.Rows == 0 && r.found.Bad > 0
-	if hasManyMisfits || areAllBad {
-		return fmt.Errorf("too many rows are bad: %s", strings.Join(r.found.Causes(), "; "))
+	if r.found.Rows == 0 && r.found.Bad > 0 {
+		return fmt.Errorf("all rows are bad: %s", strings.Join(r.found.Causes(), "; "))
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func (r *reader) time() (at int64) {
 func (r *reader) milliseconds(at int64) int64 {
 	n, err := strconv.ParseUint(r.Text(milliseconds), 10, 16)
 	if err != nil || n > 999 || at%int64(time.Second) != 0 {
-		r.ask(milliseconds, "%.40q is no number of milliseconds to add to a whole second: give --columns milliseconds=", r.Text(milliseconds))
+		r.Fail(milliseconds, "%.40q is no number of milliseconds to add to a whole second", r.Text(milliseconds))
 	}
 	return int64(n) * int64(time.Millisecond)
 }
@@ -55,13 +55,14 @@ func isCompact(text string) bool {
 	return hasLength && "19" <= text && text < "21" && strings.Trim(text, "0123456789") == ""
 }
 
-// failTime counts a misfit unless a row has shown that the file's times can be read.
+// failTime asks for the pattern unless a row has shown that the file's times can be read.
 func (r *reader) failTime(text string) {
-	if r.found.Rows == 0 && r.Err() == nil && digits.MatchString(text) {
-		r.misfits++
+	const fault = "is neither a Unix time since 1990 nor written like 2025-01-31 09:30:00.25"
+	if r.found.Rows == 0 && r.Skip == nil && digits.MatchString(text) {
+		r.ask(moment, fault, fill("it has another form, such as '%d.%m.%Y %H:%M:%S.%f', or %H%M%S%3f for 93000250", "--time-format", "", "PATTERN"))
+		return
 	}
-	r.Fail(moment, "%.40q is neither a Unix time since 1990 nor a date with a time, like 2025-01-31 09:30:00.25. "+
-		"For another form, give --time-format PATTERN, written like '%%d.%%m.%%Y %%H:%%M:%%S.%%f', or %%H%%M%%S%%3f for 93000250", text)
+	r.Fail(moment, "%.40q %s (--time-format reads other forms)", text, fault)
 }
 
 func (r *reader) unixTime() int64 {
@@ -69,6 +70,7 @@ func (r *reader) unixTime() int64 {
 	isNumeric := text != "" && text[0] >= '0' && text[0] <= '9' && strings.Trim(text, "0123456789.,eE+'’ \u00a0\u202f") == ""
 	if !isNumeric {
 		r.failTime(text)
+		return 0
 	}
 	n := r.Number(moment)
 	at, isTime := n.UnixNano()
@@ -95,7 +97,6 @@ var (
 	zones        = []string{"", "Z07:00", "Z0700", "Z07", " Z07:00", " Z0700"}
 
 	unorderedDate = regexp.MustCompile(`^\d\d?[-/]\d\d?[-/]\d\d`)
-	timeOfDay     = regexp.MustCompile(`(^|,)\d\d?:\d\d`) // as a cell of a row
 )
 
 // layoutOf returns "" if no layout fits.
@@ -135,10 +136,11 @@ func (r *reader) parse(text string) time.Time {
 	switch {
 	case err == nil:
 	case r.DateOrder == "" && unorderedDate.MatchString(text):
-		r.ask(moment, "%.40q: if the day is first, give --date-order dmy. If the month is, give --date-order mdy", text)
+		r.ask(moment, "can be two dates", give("the day is first", "--date-order", "dmy"), give("the month is first", "--date-order", "mdy"))
 		return anyDay
 	default:
 		r.failTime(text)
+		return anyDay
 	}
 	return at
 }
@@ -153,7 +155,6 @@ func (r *reader) patternTime(text string) int64 {
 		at, fits = p.parse(r.Text(date)+" "+text, "")
 	}
 	if !fits {
-		r.misfits++
 		r.Fail(moment, "%.40q does not fit the --time-format %s", text, p.text)
 	}
 	return r.placed(at, p.hasZone, !p.hasDate, "")
@@ -166,12 +167,10 @@ func (r *reader) day() string {
 		return r.Text(date)
 	case r.Date == DateInName && r.namedDay != "":
 		return r.namedDay
-	case r.Date == "" && r.namedDay != "":
-		r.ask(moment, "%.40q has no date. To take %s from the file's name, give --date %s", r.Text(moment), r.namedDay, DateInName)
 	case r.Date == "" || r.Date == DateInName:
-		r.ask(moment, "%.40q has no date, nor has the file's name: give --date YYYY-MM-DD, or --columns date=HEADING", r.Text(moment))
+		r.ask(moment, "has no date", r.dates()...)
 	case r.namedDay != "" && r.namedDay != r.Date:
-		r.ask(moment, "--date says %s, and the file's name %s: rename the file, or give --date %s", r.Date, r.namedDay, DateInName)
+		r.ask(moment, "has one date by --date, and another by the file's name", give("the name is right", "--date", DateInName))
 	default:
 		return r.Date
 	}

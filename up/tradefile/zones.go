@@ -5,22 +5,21 @@ package tradefile
 
 import (
 	"cmp"
-	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
 	"time"
 )
 
-const zoneAdvice = "give --time-zone ZONE, such as America/New_York"
+var nameZone = fill("ZONE is that of the clocks, such as UTC, +08:00 or America/New_York", "--time-zone", "", "ZONE")
 
 var (
 	zoneInHeading = regexp.MustCompile(`[ _]*[(\[ _]((?i:utc|gmt) ?[+-][\d:]+|(?i:utc|gmt)|[A-Z][a-z]+/[A-Z][\w/]+_?[a-z]|[ECMP][SD]?T|CES?T|[BIJKM]ST|HKT|SGT|MSK)[)\]]?$`)
 	offsetForm    = regexp.MustCompile(`^(?i:utc|gmt)? ?([+-])(0?\d|1[0-4])(?::?([0-5]\d))?$`)
 )
 
-// zoneNamed returns nil unless a text is an offset or a place.
-func zoneNamed(text string) *time.Location {
+// ZoneNamed returns nil unless a text is an offset or a place.
+func ZoneNamed(text string) *time.Location {
 	if parts := offsetForm.FindStringSubmatch(text); parts != nil {
 		hours, _ := strconv.Atoi(parts[1] + parts[2])
 		minutes, _ := strconv.Atoi(parts[1] + cmp.Or(parts[3], "0"))
@@ -36,24 +35,13 @@ func zoneNamed(text string) *time.Location {
 	return place
 }
 
-// findZone reads the headings of the time and the date. Unix times need no zone.
-func (r *reader) findZone() error {
-	c := r.columns
-	isWritten := c.hasAny(c.at[moment], func(text string) bool { return strings.Contains(text, ":") || isCompact(text) })
-	if !isWritten && r.TimeFormat == nil {
-		return nil
-	}
+// findZone reads the headings of the date and the time.
+func (r *reader) findZone() {
 	for _, role := range []int{date, moment} {
-		parts := zoneInHeading.FindStringSubmatch(cellOf(c.names, c.at[role]))
-		if parts == nil {
-			continue
-		}
-		r.Zone = cmp.Or(zoneNamed(parts[1]), r.Zone)
-		if r.Zone == nil {
-			return fmt.Errorf("the heading %.40q says that the times are not in UTC: %s", c.names[c.at[role]], zoneAdvice)
+		if parts := zoneInHeading.FindStringSubmatch(cellOf(r.columns.names, r.columns.at[role])); parts != nil {
+			r.Zone = cmp.Or(ZoneNamed(parts[1]), r.Zone)
 		}
 	}
-	return nil
 }
 
 // cutAbbreviation takes a word like EST off a time.
@@ -71,12 +59,16 @@ func (r *reader) inRowsZone(wall time.Time, abbreviation string) time.Time {
 	named := cmp.Or(abbreviation, r.Text(zone))
 	exact, isCached := r.zones[named]
 	if !isCached {
-		exact = zoneNamed(named)
+		exact = ZoneNamed(named)
 	}
 	if !isCached && exact != nil {
 		r.zones[strings.Clone(named)] = exact
 	}
-	place := cmp.Or(exact, r.Zone, time.UTC)
+	place := cmp.Or(exact, r.Zone)
+	if place == nil {
+		r.ask(moment, "does not say in which zone it is", nameZone)
+		return wall
+	}
 	if !r.found.LacksZone {
 		r.found.Times, r.found.LacksZone = cmp.Or(r.found.Times, "dates in "+place.String()), true
 	}
@@ -92,16 +84,12 @@ func (r *reader) inRowsZone(wall time.Time, abbreviation string) time.Time {
 
 // abbreviated takes the offset that has this name in Options.Zone around that day. So it also settles a repeated hour.
 func (r *reader) abbreviated(wall time.Time, abbreviation string) time.Time {
-	if r.Zone == nil {
-		r.ask(moment, "%.40q may stand for several zones: %s", abbreviation, zoneAdvice)
-		return wall
-	}
 	for _, shift := range [...]time.Duration{-24 * time.Hour, 24 * time.Hour} {
 		if name, seconds := wall.Add(shift).In(r.Zone).Zone(); name == abbreviation {
 			return wall.Add(-time.Duration(seconds) * time.Second)
 		}
 	}
-	r.ask(moment, "%s has no time named %.40q on this day: give another --time-zone, or take that word out", r.Zone, abbreviation)
+	r.ask(moment, "names a time that "+r.Zone.String()+" does not have on this day", nameZone)
 	return wall
 }
 

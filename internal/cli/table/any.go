@@ -2,16 +2,11 @@ package table
 
 import (
 	"bufio"
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
-	"unicode/utf8"
-
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/simplifiedchinese"
 )
 
 // ErrEmpty means that a file has neither rows nor a header.
@@ -22,7 +17,7 @@ type Any struct {
 	Err      error                  // is wrapped by all errors
 	IsKnown  func(name string) bool // says which names a header is likely to have
 	IsVital  func(name string) bool // finds a field that each row of JSON has, and no envelope around rows
-	Encoding encoding.Encoding      // nil for UTF-8, UTF-16, or GBK with known names in the header
+	Encoding Encoding
 }
 
 // Head is the beginning of such a table.
@@ -81,21 +76,14 @@ func (a Any) OpenRows(names []string, sample [][]string, next func() ([]string, 
 }
 
 func (a Any) linesOf(r io.Reader) (lineSource, error) {
-	plain, err := textOf(r)
+	plain, err := textOf(r, &a.Encoding)
 	if err != nil {
 		return nil, err
 	}
-	buffered := bufio.NewReader(plain)
-	begin, err := buffered.Peek(buffered.Size())
+	text := bufio.NewReader(plain)
+	begin, err := text.Peek(text.Size())
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
-	}
-	if a.Encoding == nil && a.isGBK(begin) {
-		a.Encoding = simplifiedchinese.GB18030
-	}
-	text := io.Reader(buffered)
-	if a.Encoding != nil {
-		text = a.Encoding.NewDecoder().Reader(text)
 	}
 	switch {
 	case documentBegin.Match(begin):
@@ -104,20 +92,6 @@ func (a Any) linesOf(r io.Reader) (lineSource, error) {
 		return linesUpTo(valueBytesMax, text), nil
 	}
 	return linesUpTo(lineBytesMax, text), nil
-}
-
-// isGBK looks for a known name that only this encoding gives. Any bytes could be GBK, so nothing less proves it.
-func (a Any) isGBK(begin []byte) bool {
-	for word := range bytes.FieldsFuncSeq(begin, func(r rune) bool { return strings.ContainsRune(",;\t \"\r\n", r) }) {
-		if utf8.Valid(word) || a.IsKnown(string(word)) {
-			continue
-		}
-		name, err := simplifiedchinese.GB18030.NewDecoder().Bytes(word)
-		if err == nil && a.IsKnown(string(name)) {
-			return true
-		}
-	}
-	return false
 }
 
 func trimAll(cells []string) (trimmed []string) {

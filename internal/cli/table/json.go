@@ -61,6 +61,8 @@ func (d *document) Err() error {
 	switch {
 	case d.err == nil:
 		return nil
+	case isOfEncoding(d.err):
+		return d.err
 	case d.rest.N == 0:
 		return fmt.Errorf("JSON value %d has over %d bytes: take its array out, as jq .data does", d.number+1, valueBytesMax)
 	case errors.Is(d.err, io.EOF) && !d.inArray:

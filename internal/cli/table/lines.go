@@ -7,9 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 )
 
 const lineBytesMax = 64 << 10
@@ -23,8 +20,10 @@ type Lines struct {
 }
 
 // NewLines reads the first bytes of r to detect gzip.
-func NewLines(r io.Reader) (*Lines, error) {
-	text, err := textOf(r)
+func NewLines(r io.Reader) (*Lines, error) { return linesIn(r, nil) }
+
+func linesIn(r io.Reader, e *Encoding) (*Lines, error) {
+	text, err := textOf(r, e)
 	if err != nil {
 		return nil, err
 	}
@@ -67,8 +66,8 @@ var notText = map[string]string{
 	"DBN":              "the file is in Databento's binary encoding: save it as CSV",
 }
 
-// textOf unpacks gzip, and decodes a text that begins with a byte order mark.
-func textOf(r io.Reader) (io.Reader, error) {
+// textOf unpacks gzip, and decodes the text.
+func textOf(r io.Reader, e *Encoding) (io.Reader, error) {
 	b := bufio.NewReader(r)
 	magic, err := b.Peek(4)
 	if string(magic) == "ARRO" { // only Feather's mark is longer
@@ -83,16 +82,16 @@ func textOf(r io.Reader) (io.Reader, error) {
 		}
 	}
 	if !bytes.HasPrefix(magic, []byte{0x1f, 0x8b}) {
-		return transform.NewReader(b, unicode.BOMOverride(transform.Nop)), nil
+		return e.decode(b), nil
 	}
 	plain, err := gzip.NewReader(b)
-	return transform.NewReader(plain, unicode.BOMOverride(transform.Nop)), err
+	return e.decode(plain), err
 }
 
 // Next returns the next line without its line end. The line is valid until the next call.
 // Next returns false at the end of the input and after an error; see Err.
 func (l *Lines) Next() ([]byte, bool) {
-	for l.scanner.Scan() {
+	for l.scanner.Scan() && !isOfEncoding(l.scanner.Err()) { // the last line would be cut short
 		l.line++
 		if line := l.scanner.Bytes(); len(bytes.TrimSpace(line)) > 0 {
 			return line, true
@@ -109,8 +108,13 @@ func (l *Lines) Number() int { return l.line }
 func (l *Lines) Err() error {
 	if err := l.scanner.Err(); errors.Is(err, bufio.ErrTooLong) {
 		return fmt.Errorf("line %d: longer than %d bytes: %w", l.line+1, l.bytesMax, err)
-	} else if err != nil {
+	} else if err != nil && !isOfEncoding(err) {
 		return fmt.Errorf("line %d: %w", l.line+1, err)
 	}
-	return nil
+	return l.scanner.Err()
+}
+
+func isOfEncoding(err error) bool {
+	_, is := errors.AsType[EncodingError](err)
+	return is
 }

@@ -34,6 +34,8 @@ type Format struct {
 	Pairs bool
 	// OneBook refuses a table in which a further column, such as symbol, names several books.
 	OneBook bool
+	// Encoding, if set, is that of the file, which is refused if it has other bytes.
+	Encoding *Encoding
 	// Clean, if set, rewrites each line before it is read.
 	Clean func(line string) string
 	// Skip, if set, reports whether a row is none of the table's. It gets the cells of Columns, and counts the filled ones of all.
@@ -54,7 +56,7 @@ type Reader struct {
 
 // Open reads the beginning of a table, gzipped or plain.
 func Open(r io.Reader, f Format) (*Reader, error) {
-	lines, err := NewLines(r)
+	lines, err := linesIn(r, f.Encoding)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", f.Err, err)
 	}

@@ -29,6 +29,9 @@ type importRig struct {
 }
 
 func (r importRig) command(program string, args ...string) *exec.Cmd {
+	if args[0] == "import" {
+		args = append(args, "--instrument", "BTC-GBP")
+	}
 	cmd := exec.CommandContext(r.Context(), filepath.Join(r.bin, program), args...)
 	cmd.Stderr, cmd.Cancel = os.Stderr, func() error { return cmd.Process.Signal(syscall.SIGINT) }
 	return cmd
@@ -47,7 +50,7 @@ func (r importRig) serve(args ...string) (ready struct{ GRPC, HTTP, Shards, SQL 
 // trades returns the first rows of a file that grows.
 func (r importRig) trades(rows int) string {
 	lines := []string{
-		"time,price,amount,side,id",
+		"time (UTC),price,quantity,taker_side,id",
 		"2016-05-25 12:00:00.000000001,320.5,0.1,,",
 		"2016-05-25 13:00:00,318,0.25,buy,=a",
 		"2021-05-25 13:00:00,27000,1,sell,7",
@@ -131,7 +134,7 @@ func (r importRig) afterTrimming() {
 	})
 	check(r.T, exporter.Process.Kill()) // so the last import must read both the lake and the feed
 	earlier := filepath.Join(r.TempDir(), "btc-gbp.csv")
-	check(r.T, os.WriteFile(earlier, []byte("time,price,amount\n2016-05-25 12:00:00.000000001,320.5,0.1"), 0o600))
+	check(r.T, os.WriteFile(earlier, []byte("time (UTC),price,quantity\n2016-05-25 12:00:00.000000001,320.5,0.1"), 0o600))
 	cut := r.command("countinghouse", "import", earlier, "--server", sidecar.GRPC)
 	cut.Stderr = nil
 	if out, err := cut.CombinedOutput(); err == nil || !strings.Contains(string(out), "--equal-rows") {

@@ -227,7 +227,7 @@ func importSample(t *testing.T, bin, dir, contents string) int {
 	file := filepath.Join(t.TempDir(), "btc-gbp.csv")
 	check(t, os.WriteFile(file, []byte(contents), 0o600))
 	var result struct{ New int }
-	out, err := importRig{t, bin}.command("countinghouse", "import", "--dir", dir, "-o", "json", file).Output()
+	out, err := importRig{t, bin}.command("countinghouse", "import", "--dir", dir, "-o", "json", "--time-zone", "UTC", "--columns", "quantity=amount,side=side", file).Output()
 	check(t, err, json.Unmarshal(out, &result))
 	return result.New
 }

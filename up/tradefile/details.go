@@ -1,0 +1,144 @@
+package tradefile
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/countinghouse/countinghouse/internal/cli/table"
+	"github.com/countinghouse/countinghouse/record"
+)
+
+// A file may have these of the maker and the taker, or of the buyer and the seller.
+const (
+	account = iota
+	order
+	fee
+	feeAsset
+	partyRoles
+)
+
+func rolesOfParties() (all []role) {
+	for _, party := range [][2]string{{"maker", "maker"}, {"taker", "taker"}, {"buyer", "buy"}, {"seller", "sell"}} {
+		name, spelled := party[0], strings.NewReplacer("_", party[0], "~", party[1], "*", "^("+party[0]+"|"+party[1]+")").Replace
+		all = append(all,
+			newRole(name+"-account", spelled("_account _accountid _user _userid ~account"), spelled(`*(id|uid|name|(user|acc|member|customer|client).*)?$`)),
+			newRole(name+"-order", spelled("_order _orderid ~order ~orderid"), spelled(`*(oid|order(no|number|uuid|ref))$`)),
+			newRole(name+"-fee", spelled("_fee ~fee"), spelled(`*(fees|feeamount|commission)$`)),
+			newRole(name+"-fee-asset", spelled("_feeasset _feecurrency ~feeasset ~feecurrency"), spelled(`*(fee|commission)(asset|currency|ccy|coin|token)`)))
+	}
+	return all
+}
+
+// Party is one side of a trade. What the file lacks is empty.
+type Party struct{ Account, Order, Fee, FeeAsset string }
+
+// Details are the parties and the fields of a trade, in one text that == compares. The zero value has none.
+// It has a line for each cell of both parties, one that says who they are, and then the fields.
+type Details string
+
+const ofBuyerAndSeller = "b"
+
+// Unpack returns the maker and the taker. If the file names the buyer and the seller but no taker, it returns those.
+func (d Details) Unpack() (maker, taker Party, areBuyerAndSeller bool, fields record.OwnFields) {
+	rest := string(d)
+	next := func() (line string) {
+		line, rest, _ = strings.Cut(rest, "\n")
+		return line
+	}
+	maker, taker = Party{next(), next(), next(), next()}, Party{next(), next(), next(), next()}
+	areBuyerAndSeller = next() == ofBuyerAndSeller
+	return maker, taker, areBuyerAndSeller, record.OwnFields(rest)
+}
+
+// prepareDetails sorts the fields as a record has them.
+func (r *reader) prepareDetails() error {
+	c, cells := r.columns, r.columns.lists[fields]
+	slices.SortFunc(cells, func(a, b int) int { return cmp.Compare(c.names[a], c.names[b]) })
+	for i, cell := range cells {
+		if c.names[cell] == "" || i > 0 && c.names[cell] == c.names[cells[i-1]] {
+			return fmt.Errorf("--columns fields=: the column %d needs a heading of its own: rename it, or ignore it", cell+1)
+		}
+	}
+	r.hasDetails = len(cells) > 0 || slices.Max(c.at[firstOfParties:]) >= 0
+	return nil
+}
+
+func (r *reader) details(takerSide record.Side) Details {
+	var parties [4][partyRoles]string
+	for i := range parties {
+		first := firstOfParties + i*partyRoles
+		for _, role := range [...]int{account, order} {
+			parties[i][role] = r.idIn(first + role)
+			r.keepRow(first + role)
+		}
+		parties[i][fee], parties[i][feeAsset] = r.fee(first+fee, first+feeAsset)
+		r.keepRow(first + fee)
+	}
+	var none [partyRoles]string
+	if takerSide == record.Buy {
+		parties[2], parties[3] = parties[3], parties[2]
+	}
+	packed := r.packed[:0]
+	for i, party := range parties[:2] {
+		for role, text := range party {
+			packed = append(append(packed, cmp.Or(text, parties[i+2][role])...), '\n')
+		}
+	}
+	hasBuyerOrSeller, hasMakerOrTaker := parties[2] != none || parties[3] != none, parties[0] != none || parties[1] != none
+	if takerSide == 0 && hasBuyerOrSeller {
+		packed = append(packed, ofBuyerAndSeller...)
+		if hasMakerOrTaker {
+			r.ask(moment, "has no side, which would say whether the maker is the buyer", fill("those columns are to be kept as texts", "--columns", "ROLE=,fields=", "COLUMN"))
+		}
+	}
+	packed = append(packed, '\n')
+	begin := len(packed)
+	for _, cell := range r.columns.lists[fields] {
+		if value := cellOf(r.Row(), cell); value != "" {
+			packed = record.AppendOwnField(packed, r.columns.names[cell], value)
+		}
+	}
+	r.packed = packed
+	if !hasBuyerOrSeller && !hasMakerOrTaker && len(packed) == begin {
+		return ""
+	}
+	d := Details(packed)
+	if err := record.OwnFields(d[begin:]).Check(); err != nil {
+		r.ask(moment, "has fields beyond their bounds: "+err.Error(), fill("those are enough", "--columns", "fields=,fields=", "COLUMN+COLUMN"))
+	}
+	return d
+}
+
+// keepRow turns the fault of a party's cell into a question, because the row is a trade all the same.
+func (r *reader) keepRow(column int) {
+	cause := r.Err()
+	if cause == nil || errors.Is(cause, table.ErrMark) {
+		return
+	}
+	r.Forgive()
+	asField := roles[column].name + "=,fields=" + r.columns.spell(r.columns.at[column])
+	r.questions = append(r.questions, Question{cause.Error(), []Answer{give("the column is to be kept as a text", "--columns", asField)}})
+}
+
+// fee returns the exact amount, and its asset if the file names that in a column or in the cell.
+func (r *reader) fee(column, assetColumn int) (amount, asset string) {
+	if isNull(r.Text(column)) {
+		return "", ""
+	}
+	number, unit := cutCurrency(r.Text(column))
+	n := r.NumberOf(column, number)
+	if r.Floats {
+		n = n.WithoutNoise()
+	}
+	if n.Decimals() > record.AssetDecimalsMax || n.Magnitude() > record.AssetWholeDigitsMax {
+		r.Fail(column, "%.40q has more than %d digits before the point or %d after (--floats takes off printing noise)", r.Text(column), record.AssetWholeDigitsMax, record.AssetDecimalsMax)
+	}
+	asset = cmp.Or(r.idIn(assetColumn), unit)
+	if err := record.CheckPublishedName(cmp.Or(asset, record.NoCurrency)); err != nil {
+		r.Fail(column, "its asset %w", err)
+	}
+	return n.String(), asset
+}
