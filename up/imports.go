@@ -111,7 +111,7 @@ func (u *up) completeImports(ctx context.Context, p *output.Printer, dir string)
 	if _, err := listLake(dir); err != nil {
 		return err
 	}
-	p.Note("%sSQL has all that is stored. To see whether that is the whole import, run: %s --list", e.label, updir.ImportCommand(dir))
+	p.Note("%sThe lake has all that is stored. To see whether the import has ended, run: %s --list", e.label, updir.ImportCommand(dir))
 	return nil
 }
 

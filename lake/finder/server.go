@@ -70,6 +70,7 @@ type listing struct {
 	*warehouse.Lake
 	manifests warehouse.Manifests
 	through   uint64
+	shown     uint64 // see readback.Contents
 	history   lineage.Name
 	id        string
 	lastTime  int64
@@ -106,7 +107,7 @@ func (k *lister) list(ctx context.Context, l *warehouse.Lake, willDo func(*listi
 	if err != nil {
 		return nil, err
 	}
-	k.last = &listing{Lake: l, manifests: c.Manifests(), through: c.Through, history: c.History, id: c.ID, taken: time.Now()}
+	k.last = &listing{Lake: l, manifests: c.Manifests(), through: c.Through, shown: c.Shown, history: c.History, id: c.ID, taken: time.Now()}
 	k.last.lastTime = lastTime(k.last.manifests)
 	return k.last, nil
 }
@@ -183,7 +184,7 @@ func (s *Server) read(ctx context.Context, n need, do func(*reading) error) erro
 		if err != nil {
 			return err
 		}
-		r := &reading{listing: l, files: s.files, through: l.through}
+		r := &reading{listing: l, files: s.files, through: l.shown}
 		if n.through != 0 {
 			r.through = n.through
 		}

@@ -23,6 +23,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/record/lineage"
 	shardhistory "github.com/countinghouse/countinghouse/recorder/history"
+	foreign "github.com/countinghouse/countinghouse/writer/engine"
 )
 
 const (
@@ -39,26 +40,27 @@ const (
 // cut is a consistent view of a cluster's tables at one global sequence number. It does not
 // change.
 type cut struct {
-	of       *cluster
-	history  lineage.Name
-	lakeID   string
-	complete uint64 // rows up to this number come from the lake, later ones from the shards
-	through  uint64
-	loaded   time.Time                          // when the list of the lake's files was loaded
-	lake     map[*tables.Table]warehouse.Index  // of the tables that have files
-	isLarge  bool                               // some table has more than fewFiles or fewRows
-	few      map[*tables.Table][]warehouse.File // all files of the others
-	live     []*ownFile
-	money    map[*tables.Table]int // decimals of the stored sums of money
-	wide     map[*tables.Table]bool
-	facts    *facts
-	lots     *lots
-	ids      idShape
-	memos    *memos
-	days     settledDays
-	form     string // equal in cuts whose views have the same columns and types
-	script   script
-	users    int // connections, sessions and the engine itself; guarded by the cluster's mutex
+	of          *cluster
+	history     lineage.Name
+	lakeID      string
+	complete    uint64 // rows up to this number come from the lake, later ones from the shards
+	through     uint64
+	hidesImport bool                               // its files have later rows, of an import that has not ended
+	loaded      time.Time                          // when the list of the lake's files was loaded
+	lake        map[*tables.Table]warehouse.Index  // of the tables that have files
+	isLarge     bool                               // some table has more than fewFiles or fewRows
+	few         map[*tables.Table][]warehouse.File // all files of the others
+	live        []*ownFile
+	money       map[*tables.Table]int // decimals of the stored sums of money
+	wide        map[*tables.Table]bool
+	facts       *facts
+	lots        *lots
+	ids         idShape
+	memos       *memos
+	days        settledDays
+	form        string // equal in cuts whose views have the same columns and types
+	script      script
+	users       int // connections, sessions and the engine itself; guarded by the cluster's mutex
 }
 
 // lakeState is what was last loaded from the lake.
@@ -67,6 +69,7 @@ type lakeState struct {
 	loaded   time.Time
 	checked  time.Time // when metadata was last confirmed as the newest
 	complete uint64
+	imports  foreign.Runs
 	last     string // identifies the last record up to which the lake is complete
 	id       string
 	history  lineage.Name
@@ -88,7 +91,8 @@ type live struct {
 	files    []*ownFile
 	made     int
 	money    int
-	facts    *facts // of all that the follower has yielded
+	facts    *facts       // of all that the follower has yielded
+	imports  foreign.Runs // of all records up to the follower's
 }
 
 // ownFile is a file that the engine has written, with rows of one table from the shards.
@@ -131,12 +135,16 @@ func (cl *cluster) take(ctx context.Context) (*cut, error) {
 	next := &cut{of: cl, history: cl.history(), lakeID: cl.lake.id,
 		complete: cl.lake.complete, through: cl.lake.complete, loaded: cl.lake.loaded, lake: cl.lake.files, wide: cl.lake.wide,
 		isLarge: cl.lake.isLarge, few: cl.lake.few, live: slices.Clone(cl.live.files)}
+	imports := cl.lake.imports
 	if cl.live.follower != nil {
-		next.through = cl.live.follower.Through()
+		next.through, imports = cl.live.follower.Through(), cl.live.imports
+	}
+	if imports.OpenAfter != 0 && !cl.engine.ShowsUnfinishedImports {
+		next.endAt(imports.OpenAfter)
 	}
 	cl.mu.Lock()
 	now := cl.now
-	isSameEnd := now != nil && now.through == next.through && now.history == next.history
+	isSameEnd := now != nil && now.through == next.through && now.hidesImport == next.hidesImport && now.history == next.history
 	if isSameEnd && now.loaded.Equal(next.loaded) && slices.Equal(now.live, next.live) {
 		now.users++
 		cl.mu.Unlock()
@@ -160,6 +168,12 @@ func (cl *cluster) take(ctx context.Context) (*cut, error) {
 	next.users = 2 // the engine and the caller
 	cl.now = next
 	return next, nil
+}
+
+// endAt takes the records after a global sequence number out of a new cut.
+func (c *cut) endAt(last uint64) {
+	c.complete, c.through, c.hidesImport = min(c.complete, last), last, true
+	c.live = slices.DeleteFunc(c.live, func(f *ownFile) bool { return c.complete == last || f.after >= last })
 }
 
 // describe gives a new cut what is known of the lake and of the records after it.
@@ -279,6 +293,7 @@ func (cl *cluster) refreshLake(ctx context.Context) error {
 		return err
 	}
 	state.complete, state.last, state.id, state.history = now.Through, now.Last, now.ID, now.History
+	state.imports = now.Imports
 	if err := cl.list(ctx, &state, loaded); err != nil {
 		return err
 	}
@@ -354,7 +369,7 @@ func (cl *cluster) refreshLive(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		l.follower, l.facts, l.lake = follower, newFacts(), cl.lake.id
+		l.follower, l.facts, l.lake, l.imports = follower, newFacts(), cl.lake.id, cl.lake.imports
 		cl.retire(func(*ownFile) bool { return true })
 	}
 	cl.retire(func(f *ownFile) bool { return f.last <= cl.lake.complete })
@@ -370,6 +385,7 @@ func (cl *cluster) refreshLive(ctx context.Context) error {
 		}
 		for _, r := range t.Records[t.Voids:] {
 			l.facts.addRecord(r)
+			l.imports.Learn(r)
 			if r.IsNote() && r.Note().Topic == record.TopicTerms {
 				cl.lots.now = nil
 			}

@@ -58,6 +58,8 @@ type Config struct {
 	TimeZone string
 	// Threads is the number of threads for queries; default: the number of processors.
 	Threads int
+	// ShowsUnfinishedImports shows the records of an import before it has ended.
+	ShowsUnfinishedImports bool
 	// diskOf is space.DiskOf, except in tests.
 	diskOf func(dir string) (space.Disk, bool)
 	// Progress, if set, is called during long work that precedes a query.

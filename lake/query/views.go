@@ -123,6 +123,9 @@ func (c *cut) rowsInPlace(t *tables.Table, columns []Column, p placed) string {
 	case overlaps:
 		counts = fmt.Sprintf("(%s) = (global_seq <= %d)", isOfLake, c.complete)
 	}
+	if c.hidesImport {
+		counts += fmt.Sprint(" AND global_seq <= ", c.through)
+	}
 	return fmt.Sprintf("SELECT %s FROM %s WHERE %s", nameList(namesOf(columns)), c.readParquet(t, columns, paths, p.lake), counts)
 }
 

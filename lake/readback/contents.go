@@ -1,6 +1,7 @@
 package readback
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,6 +35,8 @@ type Contents struct {
 	// History and ID are those of warehouse.State.
 	History lineage.Name
 	ID      string
+	// Shown is Through without the records of an import that has not ended.
+	Shown   uint64
 	foreign *bool // once known
 	lake    *warehouse.Lake
 	tables  []*table.Table      // in the order of tables.All; nil if one does not exist
@@ -60,7 +63,7 @@ func (o *Loader) Load(ctx context.Context, l *warehouse.Lake) (*Contents, error)
 	if state.Through == 0 {
 		return nil, fmt.Errorf("%w: %s", ErrEmpty, l.Root())
 	}
-	c := &Contents{Through: state.Through, Last: state.Last, History: state.History, ID: state.ID, lake: l}
+	c := &Contents{Through: state.Through, Last: state.Last, History: state.History, ID: state.ID, Shown: cmp.Or(state.Imports.OpenAfter, state.Through), lake: l}
 	for i, t := range tables.All {
 		var index warehouse.Index
 		loaded, err := l.Table(ctx, t)

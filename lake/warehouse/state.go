@@ -13,6 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/record/feature"
 	"github.com/countinghouse/countinghouse/record/lineage"
+	foreign "github.com/countinghouse/countinghouse/writer/engine"
 )
 
 // State says how far the lake is complete. It is stored in the properties of the table
@@ -39,6 +40,8 @@ type State struct {
 	Level feature.Level
 	// Decimals holds for the records of a commit. As Contents and State set it, it holds for all records.
 	Decimals tables.Decimals
+	// Imports holds for the records of a commit. As Contents and State set it, it holds for all records.
+	Imports foreign.Runs
 }
 
 // names returns the properties that say whose records a table has.
@@ -55,6 +58,8 @@ const (
 	// marksProperty is "MARKS THROUGH", for package lakehead. It is void unless THROUGH is the lake's end, because
 	// an old lake may have got later rows without it.
 	marksProperty = "countinghouse.marks"
+	// importProperty is "AFTER THROUGH" while an import that began after the record AFTER has not ended. It is void as marksProperty is.
+	importProperty = "countinghouse.unfinished-import"
 	// decimalsProperty is "PRICE QUANTITY HAS_QUANTITIES", the lake's tables.Decimals. It comes with asSentProperty.
 	decimalsProperty = "countinghouse.decimals"
 	// eachProperty, followed by a table's name, is the global sequence number up to which
@@ -115,6 +120,7 @@ func (l *Lake) Contents(ctx context.Context, last *table.Table) (s State, all []
 	if s.Level, s.Decimals, err = asSent(last); err != nil {
 		return State{}, nil, err
 	}
+	s.Imports.OpenAfter = openImport(last)
 	if all, err = l.otherTables(ctx); err != nil {
 		return State{}, nil, err
 	}
@@ -145,6 +151,17 @@ func asSent(last *table.Table) (level feature.Level, d tables.Decimals, err erro
 	return feature.AsSent, d, nil
 }
 
+// openImport returns State.Imports.OpenAfter of the lake whose last table this is.
+func openImport(last *table.Table) uint64 {
+	var after, through uint64
+	_, err := fmt.Sscan(last.Properties()[importProperty], &after, &through)
+	end, _ := Through(last) // the caller reports the error
+	if err != nil || through != end {
+		return 0
+	}
+	return after
+}
+
 // marksAtEnd adds the marks with which the lake has ended so far, if only marks have followed.
 func marksAtEnd(last *table.Table, s State) uint64 {
 	var marks, through uint64
@@ -162,6 +179,9 @@ func marksAtEnd(last *table.Table, s State) uint64 {
 func (l *Lake) MarkComplete(ctx context.Context, t *table.Table, s State, others map[*tables.Table]*table.Table, files ...File) (*table.Table, error) {
 	notes := s.names()
 	notes[marksProperty] = fmt.Sprintf("%d %d", marksAtEnd(t, s), s.Through)
+	if after := s.Imports.Following(openImport(t)); after != 0 {
+		notes[importProperty] = fmt.Sprintf("%d %d", after, s.Through)
+	}
 	for other, loaded := range others {
 		through, err := Through(loaded)
 		if err != nil {

@@ -143,7 +143,6 @@ func TestAdviceLeadsToTheTruth(t *testing.T) {
 		"a corrected side":        {stored: sided + at + ",5,2,1,sell", file: sided + at + ",5,2,1,buy", choices: []int{0}, truth: one + " SIDE_BUY"},
 		"rounded times":           {stored: head + at + ".5,5,2,|1709544601.5,6,2,", file: head + at + ",5,2,|1709544601,6,2,", choices: []int{0}, truth: two},
 		"further trades":          {stored: head + at + ".5,9,9,", file: head + at + ",5,2,|1709544601,6,2,", choices: []int{1}, truth: "A 03-04 09:30:00.5 9 9, " + two},
-		"renamed":                 {stored: head + at + ",5,2,", file: "B" + head[1:] + at + ",5,2,", choices: []int{0}, truth: one},
 		"longer, in the right zone": {
 			stored: head + "2024-03-04 17:30:00,5,2,|2024-03-04 17:30:01,6,2,", file: head + "1709544599,4,2,|" + at + ",5,2,|1709544601,6,2,|1709544602,7,2,",
 			choices: []int{0}, truth: "A 03-04 09:29:59 4 2, " + two + ", A 03-04 09:30:02 7 2",

@@ -12,6 +12,9 @@ type claim struct {
 	Last       int64  `json:"last,string"`
 	Opener     uint64 `json:"opener,string"` // digestOf its first trade
 	Closer     uint64 `json:"closer,string"` // repeatDigest of its last
+	// LowID and HighID bound its ids that are numbers; 0 if that is not known.
+	LowID  uint64 `json:"lowID,string,omitempty"`
+	HighID uint64 `json:"highID,string,omitempty"`
 	// Others is for the first instant, those in between, and the last. Where the file lacks trades, its own have their origin.
 	Others [3]portion `json:"others"`
 }

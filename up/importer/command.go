@@ -283,7 +283,7 @@ func (j *job) run(ctx context.Context, paths []string, stderr io.Writer) (err er
 	var server *store
 	switch {
 	case j.dryRun:
-		j.sorter.dir, j.bad.dir = "", ""
+		j.sorter.dir, j.identities.dir, j.bad.dir = "", "", ""
 	case j.server != "":
 		server, err = j.connect(ctx, log)
 	default:

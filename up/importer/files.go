@@ -31,7 +31,6 @@ type series struct {
 	opener tradefile.Trade // the earliest
 	closer tradefile.Trade // the latest
 	claim  claim
-	slack  int64 // how far its times may be off
 
 	previous  tradefile.Trade // the last row read
 	line      int             // of that row
@@ -39,7 +38,6 @@ type series struct {
 	sharesIDs bool            // such a line has other amounts, so the ids are not those of trades
 	trend     int             // steps forward in time from line to line, less those back
 	listTrend int             // the same within lines, which in JSON may have lists of trades
-	misnamed  error           // if another instrument has its first trade
 	overlap
 }
 
@@ -56,9 +54,6 @@ func (j *job) readFiles(ctx context.Context, paths []string) error {
 	}
 	if j.base != "" && len(j.markets) > 1 {
 		return fmt.Errorf("--base is for one instrument, and the files have %d", len(j.markets))
-	}
-	for _, s := range j.series {
-		j.noteOtherName(s.market.name, s.claim.Opener)
 	}
 	return j.bad.save()
 }
@@ -132,28 +127,31 @@ func (s *series) note(t tradefile.Trade, line int) {
 	}
 	s.previous, s.line, s.rows = t, line, s.rows+1
 	s.market.note(t)
+	s.market.noteID(t.ID)
+	if n := numberOf(t.ID); n != 0 {
+		s.claim.LowID, s.claim.HighID = min(cmp.Or(s.claim.LowID, n), n), max(s.claim.HighID, n)
+	}
 }
 
 func (j *job) endSeries(s *series, f *file) {
 	s.digest = f.digest
-	s.claim = claim{Instrument: s.market.name, First: s.opener.Time, Last: s.closer.Time, Opener: digestOf(s.opener), Closer: repeatDigest(s.closer)}
+	s.claim.First, s.claim.Last, s.claim.Opener, s.claim.Closer = s.opener.Time, s.closer.Time, digestOf(s.opener), repeatDigest(s.closer)
 	at, _ := slices.BinarySearchFunc(s.market.waiting, s, func(a, b *series) int { return cmp.Compare(a.claim.First, b.claim.First) })
 	s.market.waiting = slices.Insert(s.market.waiting, at, s)
-	if f.LacksZone {
-		s.slack, s.market.mayBeShifted = zoneMax, true
-	}
-	if f.Instrument != "" {
-		j.namedByFile[s.claim.Opener] = append(j.namedByFile[s.claim.Opener], s)
-	}
-	j.twins.watch(row{Trade: s.opener, market: s.market.index, series: s.index})
-	j.twins.watch(row{Trade: s.closer, market: s.market.index, series: s.index})
+	s.market.lacksZone = s.market.lacksZone || f.LacksZone
+	s.market.mayRepeat = s.market.mayRepeat || f.Dump == "" // a venue lists each trade once, and may begin its ids anew each day
 }
 
 // entry has complete claims only after job.check. They are sorted by instrument.
 func (f *file) entry() *entry {
 	e := &entry{Path: pathOf(f.Name), Digest: f.digest, Details: f.details, Checksum: f.Checksum, Rows: f.Rows, LacksZone: f.LacksZone}
 	for _, s := range f.series {
-		e.Claims = append(e.Claims, s.claim)
+		c := s.claim
+		c.Instrument = s.market.name
+		if s.market.ids.isDisproved() { // the range of hashes says nothing
+			c.LowID, c.HighID = 0, 0
+		}
+		e.Claims = append(e.Claims, c)
 	}
 	slices.SortFunc(e.Claims, func(a, b claim) int { return cmp.Compare(a.Instrument, b.Instrument) })
 	return e

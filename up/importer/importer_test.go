@@ -69,7 +69,8 @@ func prepare(t *testing.T, server, instrument, files string) (*job, *store) {
 		}
 	}
 	j := newJob(f, output.New(output.JSON, io.Discard, nil))
-	j.sorter = sorter{dir: t.TempDir(), rowsMax: 2 + len(files)/100}
+	j.sorter = sorter{dir: t.TempDir(), rowsMax: 2 + len(files)/100, compare: byInstant}
+	j.identities.rowsMax = j.sorter.rowsMax
 	t.Cleanup(j.sorter.close)
 	var paths []string
 	for rows := range strings.FieldsFuncSeq(files, func(c rune) bool { return c == '|' }) {
@@ -173,6 +174,8 @@ func TestEachTradeIsStoredOnce(t *testing.T) {
 		{"ids begin again", "1,5,1,1 1,5,1,1 ; 2,6,1,1", "1,5,1,1 2,6,1,1", ""},
 		{"ids and amounts begin again", "1,5,1,1 ; distinct 2,5,1,1 ; 1,5,1,1 | 2,5,1,1", "1,5,1,1 2,5,1,1", ""},
 		{"sent again in the next file", "1,5,1,1 ; 2,5,1,1 3,6,1,2", "1,5,1,1", "--equal-rows same"},
+		{"sent again much later", "1,5,1,1 2,6,1,2 3,7,1,3 ; 4,8,1,4 ; 5,9,1,5 6,6,1,2", "1,5,1,1 2,6,1,2 3,7,1,3 4,8,1,4", "--equal-rows same"},
+		{"repeats left out", "same 1,5,1,a 2,6,1,b 3,5,1,a 4,5,1,a 5,7,1,c ; same 0,7,1,c 0,8,1,d", "1,5,1,a 2,6,1,b 5,7,1,c 0,8,1,d", ""},
 		{"hashes as ids", "1,9,1,500 2,8,1,7000 2,7,1,9000 2,6,1,20 3,5,1,4", "1,9,1,500 2,8,1,7000 2,7,1,9000 2,6,1,20 3,5,1,4", ""},
 		{"dust after a large trade", "1,0.1,5000000000.5, ; 2,0.1,0.00000004,", "1,0.1,5000000000.5, 2,0.1,0.00000004,", ""},
 		{"huge after a cheap coin's first trade", "1,0.00001,50000000, ; 2,0.00001,300000000000,", "1,0.00001,50000000, 2,0.00001,300000000000,", ""},
@@ -258,6 +261,16 @@ func TestEachTradeIsStoredOnce(t *testing.T) {
 			}
 		}
 	})
+	t.Run("another import after an interrupted one", func(t *testing.T) {
+		j, to := prepare(t, server, "I", "1,5,1, 2,6,1, 3,7,1,")
+		if err := loadKilled(t, j, to, 4); !errors.Is(err, errKilled) {
+			t.Fatal(err)
+		}
+		j, to = prepare(t, server, "I", "2,6,1, 8,9,1,")
+		if err := j.load(t.Context(), to); err != nil || tradesIn(t, to, "I") != "2,6,1, 8,9,1," {
+			t.Errorf("%q, %v", tradesIn(t, to, "I"), err)
+		}
+	})
 	t.Run("two at once", func(t *testing.T) {
 		slow, to := prepare(t, server, "T", "1,5,1, 2,6,1,")
 		fast, direct := prepare(t, server, "T", "2,6,1,")
@@ -277,7 +290,7 @@ func TestEachTradeIsStoredOnce(t *testing.T) {
 		}
 	})
 	t.Run("renamed", func(t *testing.T) {
-		for _, c := range [][2]string{{"btc-eur", "Stored 1 trades"}, {"BTCEUR", "begins with a trade of BTC-EUR"}, {"btc-eur copy", "Skipped 1 rows"}} {
+		for _, c := range [][2]string{{"btc-eur", "Stored 1 trades"}, {"BTCEUR", "the same bytes as other trades"}, {"btc-eur copy", "Skipped 1 rows"}} {
 			if _, out := execute(t, "--server", server, write(t, c[0], "1,77,1,")); !strings.Contains(out, c[1]) {
 				t.Errorf("%s: %s", c[0], out)
 			}

@@ -35,10 +35,9 @@ func (in *instant) added() []row { return in.trades[in.stored:] }
 // eachInstant yields the instants in order. An instant is valid during the call.
 func (j *job) eachInstant(ctx context.Context, yield func(*instant) error) error {
 	var in instant
-	var recent recent
 	ofFiles := 0
 	finish := func() error {
-		if err := cmp.Or(ctx.Err(), j.resolve(&in, &recent)); err != nil {
+		if err := cmp.Or(ctx.Err(), j.resolve(&in)); err != nil {
 			return err
 		}
 		err := yield(&in)
@@ -46,7 +45,7 @@ func (j *job) eachInstant(ctx context.Context, yield func(*instant) error) error
 		return err
 	}
 	err := j.sorter.each(func(r row) error {
-		if len(in.rows) > 0 && byInstant(in.rows[0], r) != 0 {
+		if len(in.rows) > 0 && (r.Time != in.rows[0].Time || r.market != in.rows[0].market) {
 			if err := finish(); err != nil {
 				return err
 			}
@@ -67,15 +66,15 @@ func (j *job) eachInstant(ctx context.Context, yield func(*instant) error) error
 }
 
 // resolve completes an instant of which only the rows are set.
-func (j *job) resolve(in *instant, recent *recent) error {
+func (j *job) resolve(in *instant) error {
 	*in = instant{market: j.markets[in.rows[0].market], time: in.rows[0].Time, rows: in.rows, busts: in.busts[:0], trades: in.trades[:0], shares: in.shares[:0]}
 	slices.SortFunc(in.rows, j.bySource)
 	in.dropBusted()
 	if err := j.takeBack(in); err != nil {
 		return err
 	}
-	if err := j.dropRepeats(in, recent); err != nil {
-		return err
+	if len(j.repeats) > 0 {
+		in.rows = slices.DeleteFunc(in.rows, func(r row) bool { return r.series != inStore && j.repeats[repeat{r.market, r.Time, r.ID}] })
 	}
 	return j.unite(in)
 }

@@ -31,13 +31,13 @@ func CheckLedger(ctx context.Context, dir string) error {
 // checkFinished names the ways out of an interrupted run. command is the beginning of a command for the cluster.
 func (l *ledger) checkFinished(command string) error {
 	if halfDone := l.halfDone(); len(halfDone) > 0 {
-		return fmt.Errorf("an --undo or --replace was interrupted, so SQL has a part of its trades. Run it again, or only take its imports back with: %s --undo %s",
+		return fmt.Errorf("an --undo or --replace was interrupted, so SQL does not show it. Run it again, or only take its imports back with: %s --undo %s",
 			command, numbersOf(halfDone))
 	}
 	partial := those(l.entries, func(e *entry) bool { return e.stands() && !e.run.isFinished })
 	if len(partial) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the import of %s was interrupted, so SQL has a part of its trades. Run it again, or take it back with: %s --undo %s",
+	return fmt.Errorf("the import of %s was interrupted, so SQL lacks its trades. Run it again, or take it back with: %s --undo %s",
 		partial[0].label(), command, numbersOf(partial))
 }

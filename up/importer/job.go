@@ -31,6 +31,8 @@ type job struct {
 	print  *output.Printer
 	stdin  io.Reader
 	sorter sorter
+	// identities has the trades whose ids may repeat.
+	identities sorter
 
 	madeDirs     []string // --dir and its parents, if they were missing
 	extendsLocal bool     // its cluster is in --dir, and was there before
@@ -40,8 +42,7 @@ type job struct {
 	series      []*series
 	markets     []*market // then those that only the undone imports have
 	named       map[string]*market
-	namedByFile map[uint64][]*series // by claim.Opener
-	earlyTrades map[uint64]bool      // the repeatDigest of each series' first rows
+	earlyTrades map[uint64]bool // the repeatDigest of each series' first rows
 	rows        int64
 	bad         badRows
 
@@ -53,7 +54,7 @@ type job struct {
 	undone     []*entry // the imports that this run takes back
 
 	// What check finds:
-	twins          twins
+	repeats        map[repeat]bool
 	seams          seams
 	firstInstants  [][]row // their new trades, for the summary
 	added          int64
@@ -63,9 +64,9 @@ type job struct {
 
 func newJob(f *flags, p *output.Printer) *job {
 	j := &job{
-		flags: f, print: p, sorter: sorter{dir: f.dir, rowsMax: runRows}, bad: badRows{dir: f.dir},
-		named: make(map[string]*market), namedByFile: make(map[uint64][]*series), earlyTrades: make(map[uint64]bool), terms: make(map[string]terms),
-		twins: twins{ends: make(map[twinKey][]*end)}, seams: seams{inDoubt: make(map[filePair]bool)},
+		flags: f, print: p, sorter: sorter{dir: f.dir, rowsMax: runRows, compare: byInstant}, identities: sorter{dir: f.dir, rowsMax: runRows, compare: byIdentity}, bad: badRows{dir: f.dir},
+		named: make(map[string]*market), earlyTrades: make(map[uint64]bool), terms: make(map[string]terms),
+		repeats: make(map[repeat]bool), seams: seams{inDoubt: make(map[filePair]bool)},
 	}
 	if f.skipsBadRows {
 		j.Skip = j.bad.add
@@ -130,7 +131,8 @@ func (j *job) compare(ctx context.Context, with *store, sequence uint64) error {
 func (j *job) market(name string) *market {
 	m := j.named[name]
 	if m == nil {
-		m = &market{name: strings.Clone(name), index: int32(len(j.markets)), first: math.MaxInt64, from: math.MaxInt64}
+		m = &market{name: strings.Clone(name), index: int32(len(j.markets)), first: math.MaxInt64, from: math.MaxInt64, idsOnlyRise: true}
+		m.byFirst, m.byShiftedLast = make(map[int64][]owner), make(map[int64]owner)
 		j.named[m.name], j.markets = m, append(j.markets, m)
 	}
 	return m
@@ -154,6 +156,14 @@ func (j *job) check(ctx context.Context) error {
 			return err
 		}
 	}
+	defer j.identities.close()
+	dropsRepeats := j.equalRows == equalAreSame
+	if dropsRepeats {
+		j.print.Progress("looking for repeated rows")
+		if err := cmp.Or(j.eachInstant(ctx, j.noteIdentities), j.findRepeats(ctx)); err != nil {
+			return err
+		}
+	}
 	if j.equalRows == equalAreDistinct {
 		j.print.Progress("looking where the files were cut")
 		if err := j.eachInstant(ctx, func(*instant) error { return nil }); err != nil {
@@ -168,10 +178,13 @@ func (j *job) check(ctx context.Context) error {
 			j.print.Progress("checked up to %s", timeText(in.time))
 		}
 		in.market.compareSeries(in)
-		return j.count(in)
+		if dropsRepeats {
+			return j.count(in)
+		}
+		return cmp.Or(j.noteIdentities(in), j.count(in))
 	})
-	if err == nil && !j.merge {
-		err = j.checkZones()
+	if err == nil {
+		err = j.findRepeats(ctx)
 	}
 	for _, s := range j.series {
 		err = cmp.Or(err, j.checkOverlap(s))
@@ -192,14 +205,11 @@ func (j *job) checkListings() (err error) {
 
 func (j *job) count(in *instant) error {
 	in.market.ids.note(in)
-	for _, r := range in.trades {
-		j.twins.note(r)
-	}
 	for _, r := range in.busts {
 		in.market.bustedDigits = max(in.market.bustedDigits, wholeDigits(r.Price))
 	}
 	for _, r := range in.added() {
-		if err := in.market.count(r.Trade); err != nil {
+		if err := cmp.Or(in.market.count(r.Trade), j.checkZone(in.market, r)); err != nil {
 			return fmt.Errorf("%s: %w", j.placeOf(r), err)
 		}
 	}

@@ -2,7 +2,7 @@ package importer
 
 // The cluster itself keeps the list of its imports, so the list is as durable as the trades, and is restored with them. A run of
 // the command publishes a note that begins it, one for each file, then its busts and trades, and a note that ends it. A note is
-// a line of JSON, cut into the data of balances of 0.
+// a line of JSON, cut into the data of balances. By their amounts, readers know to hide a run until it has ended; see engine.Runs.
 
 import (
 	"bytes"
@@ -80,9 +80,13 @@ type ledger struct {
 func (n note) events() ([]*pb.Event, error) {
 	n.Version = noteVersion
 	text, err := json.Marshal(n)
+	total := engine.RunGoesOn
+	if n.Ends {
+		total = "0"
+	}
 	var events []*pb.Event
 	for piece := range slices.Chunk(append(text, '\n'), writer.DataBytesMax) {
-		events = append(events, &pb.Event{Data: piece, Body: &pb.Event_Balance{Balance: &pb.Balance{AccountText: noteAccount, Asset: noteAccount, Total: "0"}}})
+		events = append(events, &pb.Event{Data: piece, Body: &pb.Event_Balance{Balance: &pb.Balance{AccountText: noteAccount, Asset: noteAccount, Total: total}}})
 	}
 	return events, err
 }
@@ -167,6 +171,15 @@ func (l *ledger) noteUnlisted(through uint64) {
 		l.runs = append(l.runs, &run{after: l.globalSeq, through: math.MaxInt64, isFinished: true, isUnlisted: true})
 		l.add(&entry{Rows: int64(through - l.sequence)})
 	}
+}
+
+// unfinished returns the runs after the last one that has ended. No reader sees their records.
+func (l *ledger) unfinished() []*run {
+	first := len(l.runs)
+	for first > 0 && !l.runs[first-1].isFinished {
+		first--
+	}
+	return l.runs[first:]
 }
 
 // halfDone returns the entries of an interrupted --undo or --replace. Until they are taken back, their trades are mixed.

@@ -31,9 +31,16 @@ type market struct {
 	waiting, open []*series // those that begin after the present instant, by their first times, and those that cover it
 
 	from, to         int64   // the window: the times of the stored trades that matter
-	mayBeShifted     bool    // a file in it names no zone
+	lacksZone        bool    // a file names none
 	leaving, staying []owner // the imports in it, if some are taken back
 	bustedDigits     int     // the most before the point of a price that is taken back
+
+	lowID, highID uint64 // of the ids that are numbers
+	idsOnlyRise   bool   // each id that was read is a number above all before it
+	mayRepeat     bool
+	// The nearby imports, for checkZone: by their first time modulo zoneStep, and by when their last trade would come.
+	byFirst       map[int64][]owner
+	byShiftedLast map[int64]owner
 
 	priceDecimals, quantityDecimals uint8
 	quantityDigits                  int // before the point
@@ -85,6 +92,14 @@ func (m *market) note(t tradefile.Trade) {
 	}
 	if m.rows == 1 || isBelow(m.high, t.Price) {
 		m.high = t.Price
+	}
+}
+
+func (m *market) noteID(id string) {
+	n := numberOf(id)
+	m.idsOnlyRise = m.idsOnlyRise && (id == "" || n > m.highID)
+	if n != 0 {
+		m.lowID, m.highID = min(cmp.Or(m.lowID, n), n), max(m.highID, n)
 	}
 }
 

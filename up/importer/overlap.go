@@ -86,8 +86,8 @@ func (j *job) checkOverlap(s *series) error {
 		return j.checkMerge(s)
 	}
 	lacks := s.lacks
-	if s.misnamed != nil || lacks == nil {
-		return s.misnamed
+	if lacks == nil {
+		return nil
 	}
 	return fmt.Errorf("%s is new, but the file lacks a trade of %s within its time: %s at %s on %s, in %s. "+
 		"If these are the same trades with other times, amounts or ids, they would count twice; --columns id= compares them without ids. "+

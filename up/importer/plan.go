@@ -19,15 +19,12 @@ func (j *job) adoptStoredNames() {
 			m.name, j.named[stored] = stored, m
 		}
 	}
-	for _, s := range j.series {
-		s.claim.Instrument = s.market.name
-	}
 }
 
 // plan decides which stored trades matter: it sets each market's window and owners.
 func (j *job) plan() {
 	for _, s := range j.series {
-		s.market.cover(s.opener.Time-s.slack, s.closer.Time+s.slack)
+		s.market.cover(s.opener.Time, s.closer.Time)
 	}
 	for _, e := range j.undone {
 		j.coverUndone(e)
@@ -56,21 +53,22 @@ func (j *job) coverUndone(e *entry) {
 	}
 }
 
-// coverLookalikes widens the windows to where an earlier import may have the files' trades at other times. It also notes the
-// files that it has under another instrument.
+// coverLookalikes widens the windows to an earlier import that may have the files' trades at other times.
 func (j *job) coverLookalikes(e *entry) {
-	for _, c := range e.Claims {
-		j.noteOtherName(c.Instrument, c.Opener)
+	for i, c := range e.Claims {
 		m := j.named[c.Instrument]
 		if m == nil || m.rows == 0 {
 			continue
 		}
-		if e.LacksZone && c.meets(m.first-zoneMax, m.last+zoneMax) {
+		mayBeShifted := (e.LacksZone || m.lacksZone) && c.meets(m.first-zoneMax, m.last+zoneMax)
+		if mayBeShifted {
 			m.cover(m.first-zoneMax, m.last+zoneMax)
-			m.mayBeShifted = true
+			m.byFirst[c.First%zoneStep] = append(m.byFirst[c.First%zoneStep], owner{e, &e.Claims[i]})
 		}
-		if j.earlyTrades[c.Closer] {
-			m.cover(m.first-repeatWithin, m.last)
+		sharesIDs := c.HighID != 0 && c.LowID <= m.highID && m.lowID <= c.HighID
+		looksForRepeats := m.mayRepeat && j.equalRows != equalAreDistinct
+		if looksForRepeats && (sharesIDs || j.earlyTrades[c.Closer]) {
+			m.cover(c.First, c.Last)
 		}
 	}
 }

@@ -79,7 +79,7 @@ func (j *job) publish(ctx context.Context, to *store, after uint64) error {
 		return errOvertaken
 	}
 	if err != nil && !up.HasGivenWay(ctx) {
-		j.print.Note("A part may be stored. The same command does the rest.")
+		j.print.Note("The import has not ended, so SQL shows none of it. The same command does the rest.")
 	}
 	return err
 }

@@ -1,76 +1,85 @@
 package importer
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"hash/fnv"
-	"slices"
 	"time"
 
 	"github.com/countinghouse/countinghouse/up/tradefile"
 )
 
 // A recorder that reconnects is sent the last trades again, and may write them with a later time. Some venues begin their
-// ids again each day, so only the user knows whether such a row is a further trade.
+// ids again each day, so only the user knows whether such a row is a further trade. A second sort finds all of them.
 
 const (
-	repeatWithin = int64(12 * time.Hour)
-	// recentMax is how many trades back a repeat is found, at least.
-	recentMax = 1 << 15
+	// repeatsMax bounds job.repeats.
+	repeatsMax = 1 << 20
 	// earlyMax bounds job.earlyTrades, and earlyRows what one series adds to it.
 	earlyMax, earlyRows = 1 << 17, 1 << 10
 )
 
-// recent remembers the latest trades that have an id, without their times.
-type recent struct{ newer, older map[twinKey]row }
-
-func timeless(r row) twinKey {
-	r.Time = 0
-	return twinKey{r.market, r.Trade}
+// repeat names the rows of the files that are left out.
+type repeat struct {
+	market int32
+	time   int64
+	id     string
 }
 
-func (c *recent) add(r row) {
-	if c.newer == nil || len(c.newer) == recentMax {
-		c.newer, c.older = make(map[twinKey]row, len(c.newer)), c.newer
+// byIdentity puts together the trades with one repeatDigest, which is in place of their file. Stored ones come first, then the earliest.
+func byIdentity(a, b *row) int {
+	if a.file != b.file {
+		return cmp.Compare(a.file, b.file)
 	}
-	c.newer[timeless(r)] = r
+	return cmp.Or(cmp.Compare(a.market, b.market), cmp.Compare(min(a.series, 0), min(b.series, 0)), cmp.Compare(a.Time, b.Time))
 }
 
-// find returns an earlier row with the same id, amounts and side.
-func (c *recent) find(r row) (earlier row, found bool) {
-	earlier, found = c.newer[timeless(r)]
-	if !found {
-		earlier, found = c.older[timeless(r)]
-	}
-	isForTwins := earlier.series != r.series && isZoneShift(r.Time-earlier.Time)
-	return earlier, found && r.Time-earlier.Time <= repeatWithin && !isForTwins
-}
-
-// dropRepeats takes the repeats out of an instant's rows, or refuses them.
-func (j *job) dropRepeats(in *instant, c *recent) error {
-	if j.equalRows == equalAreDistinct {
+// noteIdentities takes each instant once. Ids that have only risen cannot repeat.
+func (j *job) noteIdentities(in *instant) error {
+	if j.equalRows == equalAreDistinct || in.market.idsOnlyRise || !in.market.mayRepeat {
 		return nil
 	}
-	kept := in.rows[:0]
-	for _, r := range in.rows {
-		earlier, isRepeat := row{}, false
-		if r.ID != "" && r.series != inStore && !j.series[r.series].sharesIDs {
-			earlier, isRepeat = c.find(r)
+	for _, r := range in.trades {
+		if r.ID == "" || r.series != inStore && j.series[r.series].sharesIDs {
+			continue
 		}
-		isStored := isRepeat && slices.ContainsFunc(kept, func(k row) bool { return k.series == inStore && k.ID == r.ID })
-		if !isRepeat || isStored {
-			kept = append(kept, r)
-		} else if j.equalRows != equalAreSame {
-			return fmt.Errorf("%s has the id %s and the amounts of a trade %v earlier, in %s. If a recorder has got it twice, give --equal-rows same. "+
-				"If it is a further trade, give --equal-rows distinct", j.placeOf(r), r.ID, time.Duration(r.Time-earlier.Time), j.placeOf(earlier))
-		}
-	}
-	in.rows = kept
-	for _, r := range kept {
-		if r.ID != "" {
-			c.add(r)
+		r.file, r.Details = repeatDigest(r.Trade), ""
+		if err := j.identities.add(r); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// findRepeats notes the repeats among those trades, or refuses them.
+func (j *job) findRepeats(ctx context.Context) error {
+	defer j.identities.close()
+	var first row
+	return j.identities.each(func(r row) error {
+		t := r.Trade
+		t.Time = first.Time
+		switch {
+		case r.market != first.market || !agree(t, first.Trade):
+			first = r
+		case r.series == inStore:
+		case j.equalRows != equalAreSame:
+			return j.errRepeat(r, first)
+		case len(j.repeats) == repeatsMax:
+			return fmt.Errorf("over %d rows repeat a trade at another time: check --time-zone, or import fewer files at once", repeatsMax)
+		default:
+			j.repeats[repeat{r.market, r.Time, r.ID}] = true
+		}
+		return ctx.Err()
+	})
+}
+
+func (j *job) errRepeat(r, first row) error {
+	advice := "If a recorder has got it twice, give --equal-rows same. If it is a further trade, give --equal-rows distinct"
+	if isZoneShift(r.Time-first.Time) && r.series != first.series {
+		advice = "Check --time-zone. " + j.undoAdvice(first, "had the wrong zone") + advice
+	}
+	return fmt.Errorf("%s has the id %s and the amounts of a trade %v away, in %s. %s", j.placeOf(r), r.ID, time.Duration(r.Time-first.Time).Abs(), j.placeOf(first), advice)
 }
 
 // repeatDigest stands for a trade's id and amounts. It must never change, because it is stored.

@@ -104,7 +104,7 @@ func runQuery(ctx context.Context, lake, query string, yield func(cells []string
 		return err
 	}
 	var complaint bytes.Buffer
-	cmd := exec.CommandContext(ctx, path, "--lake", lake, "--output", "csv", "--raw", "--log-level", "error", "--command", query)
+	cmd := exec.CommandContext(ctx, path, "--lake", lake, "--output", "csv", "--raw", "--unfinished-imports", "--log-level", "error", "--command", query)
 	cmd.Stderr = &complaint
 	printed, err := cmd.StdoutPipe()
 	if err != nil {

@@ -37,16 +37,17 @@ type row struct {
 const inStore, bustInStore = -1, -2
 
 // byInstant puts the rows of one instrument and one time together.
-func byInstant(a, b row) int {
+func byInstant(a, b *row) int {
 	if a.Time != b.Time {
 		return cmp.Compare(a.Time, b.Time)
 	}
 	return cmp.Compare(a.market, b.market)
 }
 
-// sorter sorts any number of rows by instant. It keeps sorted runs in a temporary file.
+// sorter sorts any number of rows. It keeps sorted runs in a temporary file.
 type sorter struct {
 	dir     string
+	compare func(a, b *row) int
 	rowsMax int   // of a run
 	rows    []row // the next run
 	details int   // its bytes of Details
@@ -73,10 +74,14 @@ func (s *sorter) spill() (err error) {
 			return err
 		}
 	}
-	slices.SortFunc(s.rows, byInstant)
+	sorted := make([]*row, len(s.rows)) // rows are too large to move
+	for i := range sorted {
+		sorted[i] = &s.rows[i]
+	}
+	slices.SortFunc(sorted, s.compare)
 	out := bufio.NewWriterSize(s.file, 64<<10)
 	begin := s.size
-	for _, r := range s.rows {
+	for _, r := range sorted {
 		n, _ := out.Write(r.appendTo(out.AvailableBuffer())) // Flush returns the error
 		s.size += int64(n)
 	}
@@ -94,14 +99,14 @@ func (s *sorter) each(yield func(row) error) error {
 	var open cursors
 	for _, run := range s.runs {
 		from := bufio.NewReaderSize(io.NewSectionReader(run, 0, run.Size()), min(int(run.Size()), mergeBytes/len(s.runs)))
-		if err := open.advance(&cursor{from: from}); err != nil {
+		if err := open.advance(&cursor{from: from}, s.compare); err != nil {
 			return err
 		}
 	}
 	for len(open) > 0 {
 		c := open[len(open)-1]
 		open = open[:len(open)-1]
-		if err := cmp.Or(yield(c.row), open.advance(c)); err != nil {
+		if err := cmp.Or(yield(c.row), open.advance(c, s.compare)); err != nil {
 			return err
 		}
 	}
@@ -115,7 +120,7 @@ func (s *sorter) close() {
 	if s.file != nil {
 		s.file.Close()
 	}
-	s.file, s.rows = nil, nil
+	s.file, s.rows, s.runs = nil, nil, nil
 }
 
 // headBytes precede a row's id and its details in the file. The last three are their lengths.
@@ -166,12 +171,12 @@ func (c *cursor) next() error {
 type cursors []*cursor
 
 // advance moves a cursor to its next row and inserts it, unless its run has ended.
-func (all *cursors) advance(c *cursor) error {
+func (all *cursors) advance(c *cursor, compare func(a, b *row) int) error {
 	if _, err := c.from.Peek(1); errors.Is(err, io.EOF) {
 		return nil
 	}
 	err := c.next()
-	at, _ := slices.BinarySearchFunc(*all, c, func(a, b *cursor) int { return byInstant(b.row, a.row) })
+	at, _ := slices.BinarySearchFunc(*all, c, func(a, b *cursor) int { return compare(&b.row, &a.row) })
 	*all = slices.Insert(*all, at, c)
 	return err
 }

@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -85,13 +84,10 @@ func (j *job) readTrades(ctx context.Context, from *store) error {
 		}
 	}
 	r, runs := &tradeReader{job: j}, j.neededRuns()
-	if len(j.namedByFile) > 0 && len(names) < len(j.markets) { // the ledger does not know whether those have a renamed file
-		r.unlisted = those(j.ledger.entries, func(e *entry) bool { return e.run.isUnlisted && e.stands() && !slices.Contains(j.undone, e) })
-	}
-	if len(runs) == 0 || len(names)+len(r.unlisted) == 0 {
+	if len(runs) == 0 || len(names) == 0 {
 		return nil
 	}
-	if len(names) > filterNamesMax || len(r.unlisted) > 0 {
+	if len(names) > filterNamesMax {
 		names = nil
 	}
 	s := &search{
@@ -118,8 +114,7 @@ func condition(instruments []string, first, last int64) string {
 
 type tradeReader struct {
 	*job
-	unlisted []*entry // whose trades of other instruments matter
-	count    int64
+	count int64
 }
 
 var sides = map[string]record.Side{"buy": record.Buy, "sell": record.Sell}
@@ -156,9 +151,7 @@ func (t *tradeReader) take(r row, instrument, price, quantity string) error {
 		t.print.Progress("read %s stored trades", output.Count(t.count))
 	}
 	m := t.named[instrument]
-	isInWindow := m != nil && m.from <= r.Time && r.Time <= m.to
-	isUnlisted := slices.ContainsFunc(t.unlisted, func(e *entry) bool { return owner{entry: e}.has(r) == yes })
-	if !isInWindow && !isUnlisted {
+	if m == nil || r.Time < m.from || r.Time > m.to {
 		return nil
 	}
 	var priceErr, quantityErr error
@@ -167,16 +160,8 @@ func (t *tradeReader) take(r row, instrument, price, quantity string) error {
 	if err := cmp.Or(priceErr, quantityErr); err != nil {
 		return fmt.Errorf("a stored trade of %s: %w", instrument, err)
 	}
-	if isUnlisted {
-		t.noteOtherName(instrument, digestOf(r.Trade))
-	}
-	if !isInWindow {
-		return nil
-	}
 	r.market = m.index
-	if r.edges != 0 {
-		t.twins.watch(r)
-	}
+	m.noteID(r.ID)
 	return t.sorter.add(r)
 }
 

@@ -26,13 +26,22 @@ func (j *job) chooseUndone() error {
 	}
 	halfDone := j.ledger.halfDone()
 	resumes := slices.ContainsFunc(halfDone, func(e *entry) bool { return slices.Contains(j.undone, e) })
-	if len(halfDone) > 0 && !resumes {
+	wasSeen := slices.ContainsFunc(halfDone, func(e *entry) bool { return e.run.isFinished })
+	if wasSeen && !resumes {
 		return fmt.Errorf("an --undo or --replace was interrupted: first run it again. To only take its imports back, give --undo %s", numbersOf(halfDone))
 	}
-	j.undone = slices.DeleteFunc(append(j.undone, halfDone...), (*entry).isUndone)
+	j.undone = slices.DeleteFunc(slices.Concat(j.undone, halfDone, j.abandoned()), (*entry).isUndone)
 	slices.SortFunc(j.undone, func(a, b *entry) int { return cmp.Compare(a.number, b.number) })
 	j.undone = slices.Compact(j.undone)
 	return nil
+}
+
+// abandoned returns the interrupted imports that this run does not complete. Its end would show the part that they have stored.
+func (j *job) abandoned() []*entry {
+	return those(j.ledger.entries, func(e *entry) bool {
+		isHidden := slices.Contains(j.ledger.unfinished(), e.run)
+		return isHidden && !slices.ContainsFunc(j.files, func(f *file) bool { return f.entry().hasSameTrades(e) })
+	})
 }
 
 func (j *job) chooseReplaced() error {

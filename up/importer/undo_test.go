@@ -158,9 +158,6 @@ func TestTradesWithoutNotesAreAnImportOfTheirOwn(t *testing.T) {
 	publish(2)
 	succeed(t, server, write(t, "A", "2,5,1, 4,5,1,"))
 	publish(3)
-	if _, out := execute(t, "--server", server, write(t, "B", "1,5,1,")); !strings.Contains(out, "begins with a trade of A") {
-		t.Errorf("a renamed file: %s", out)
-	}
 	for _, c := range [][2]string{{"1", "2,5,1, 4,5,1, 3,5,1,"}, {"A.csv", "3,5,1,"}, {"3", ""}} {
 		succeed(t, server, "--undo", c[0])
 		if got := tradesIn(t, to, "A"); got != c[1] {

@@ -75,6 +75,8 @@ type flags struct {
 	threads  int
 	timeout  time.Duration
 	serve    serving
+
+	unfinishedImports bool
 }
 
 func newCommand() *cobra.Command {
@@ -105,6 +107,7 @@ func newCommand() *cobra.Command {
 	fs.StringVarP(&f.file, "file", "f", "", "`file` with queries to run")
 	fs.VarP(&f.format, "output", "o", "table, csv, json, parquet, or svg for a picture of prices over time")
 	fs.StringVar(&f.out, "out", "", "`file` to write the result to (default: standard output; parquet needs a file)")
+	fs.BoolVar(&f.unfinishedImports, "unfinished-imports", false, "also show what an import has stored that is still running, or was interrupted")
 	fs.BoolVar(&f.raw, "raw", false, "write csv without the apostrophe that keeps a text such as =1+1 from being a formula in a spreadsheet")
 	fs.StringVar(&f.zone, "time-zone", "", "`name` of the time zone in which times are read and shown, such as Asia/Shanghai (default: $PGTZ, or UTC; for servers UTC)")
 	program.Sizes{FlagSet: fs}.BytesVar(&f.memory, "memory", 1<<30, "memory limit for queries, in bytes or with KiB, MiB or GiB; the rest spills to disk, but long strings and lists can double it")
@@ -157,7 +160,7 @@ func (f *flags) run(cmd *cobra.Command) error {
 		return err
 	}
 	p := output.New(output.Human, cmd.OutOrStdout(), cmd.ErrOrStderr())
-	config := query.Config{MemoryBytes: f.memory, CopyBytes: f.copies, Threads: f.threads, TimeZone: f.timeZone(), Progress: p.Progress}
+	config := query.Config{MemoryBytes: f.memory, CopyBytes: f.copies, Threads: f.threads, TimeZone: f.timeZone(), Progress: p.Progress, ShowsUnfinishedImports: f.unfinishedImports}
 	ctx := cmd.Context()
 	if f.clusters != "" {
 		list, err := f.takeList()

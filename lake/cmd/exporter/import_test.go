@@ -18,6 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/lab/testkit/wait"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+	"github.com/countinghouse/countinghouse/writer/engine"
 )
 
 const anyPort = "127.0.0.1:0"
@@ -185,7 +186,7 @@ func (r importRig) afterKills() {
 	}
 }
 
-// halfUndone makes what an undo leaves if it is killed after its first note, and what a first export leaves after its first file.
+// halfUndone makes what an undo leaves if it is killed after its first note, with a trade that must not show before its end, and what a first export leaves after its first file.
 func (r importRig) halfUndone() {
 	dir := r.TempDir()
 	history, status := filepath.Join(dir, "history"), []string{"status", "--clusters", filepath.Join(dir, "clusters.yaml")}
@@ -195,11 +196,22 @@ func (r importRig) halfUndone() {
 	w, err := countinghouse.OpenWriter(r.Context(), countinghouse.WriterOptions{Dir: history, Engine: "history", BacklogBytes: 35 << 20})
 	check(r.T, err)
 	note := fmt.Sprintf(`{"version": 1, "sequence": %d, "begins": {"undoes": [1]}}`+"\n", w.Sequence()+1)
-	check(r.T, w.Publish(w.Sequence()+1, &countinghouse.Balance{AccountText: "import", Asset: "import", Data: note}), w.Close())
-	check(r.T, r.command("countinghouse", "import", "--dir", dir, "--list").Run())
+	check(r.T, w.Publish(w.Sequence()+1, &countinghouse.Balance{AccountText: "import", Asset: "import", Total: countinghouse.MustDecimal(engine.RunGoesOn), Data: note}))
+	check(r.T, w.Publish(w.Sequence()+1, &countinghouse.Trade{Instrument: "BTC-GBP", ID: 9, Price: countinghouse.MustDecimal("1"), Volume: 1}), w.WaitDurable(r.Context()))
+	expectTrades := func(want string, source ...string) {
+		r.Helper()
+		out, err := r.command("countinghouse-sql", append(source, "-o", "csv", "-c", "select count(*) as n from trades")...).Output()
+		if string(out) != "n\n"+want+"\n" {
+			r.Errorf("%s: %v: %s", source, err, out)
+		}
+	}
+	expectTrades("2", "--shards", filepath.Join(history, "shards.yaml"))
+	check(r.T, w.Close(), r.command("countinghouse", "import", "--dir", dir, "--list").Run())
+	expectTrades("2", "--lake", filepath.Join(history, "lake"))
 	r.fails("--engine history --undo 1", status...)
 	check(r.T, r.command("countinghouse", "import", "--dir", dir, "--undo", "1").Run())
 	check(r.T, r.command("countinghouse", status...).Run())
+	expectTrades("1", "--lake", filepath.Join(history, "lake"))
 }
 
 func TestImportGoesOnFromWhatIsStored(t *testing.T) {
