@@ -131,7 +131,13 @@ func (w *window) union(ctx context.Context, r relation, cuts []*cut) (*definitio
 	if err != nil {
 		return nil, err
 	}
-	var branches, uses []string
+	var branches []string
+	var markets string
+	d, name := new(definition), strings.TrimPrefix(r.name, constantPrefix)
+	if barSteps[name] != "" || name == "instruments" {
+		markets = d.continuedMarkets(cuts)
+	}
+	joinsBars := markets != "" && barSteps[name] != ""
 	for _, c := range cuts {
 		own, err := w.columnsIn(ctx, r, c)
 		if err != nil {
@@ -146,8 +152,12 @@ func (w *window) union(ctx context.Context, r relation, cuts []*cut) (*definitio
 				values[textColumn(id)] = id
 			}
 		}
-		branches = append(branches, selectAs(columns, own, values)+" FROM "+r.in(c))
-		uses = append(uses, c.of.prefix+r.name)
+		selected := selectAs(columns, own, values)
+		if joinsBars {
+			selected += ", " + nameList(barParts)
+		}
+		branches = append(branches, selected+" FROM "+r.in(c))
+		d.uses = append(d.uses, c.of.prefix+r.name)
 	}
 	switch {
 	case len(branches) == 0:
@@ -155,9 +165,16 @@ func (w *window) union(ctx context.Context, r relation, cuts []*cut) (*definitio
 	case r.macro == viewMacros["book_at"]:
 		check, terms := instrumentCheck(cuts)
 		branches = append(branches, "FROM ("+selectAs(columns, nil, map[string]string{clusterColumn: check})+" FROM (SELECT symbol) arguments(given)) WHERE cluster <> ''")
-		uses = append(uses, terms...)
+		d.uses = append(d.uses, terms...)
 	}
-	return &definition{text: r.as(strings.Join(branches, " UNION ALL ")), uses: uses}, nil
+	rows := strings.Join(branches, " UNION ALL ")
+	if joinsBars {
+		rows = joinBars(columns, barSteps[name], rows, markets)
+	} else if markets != "" {
+		rows = fmt.Sprintf("FROM (%s) ANTI JOIN %s USING (instrument, cluster)", rows, markets)
+	}
+	d.text = r.as(rows)
+	return d, nil
 }
 
 // instrumentCheck returns an expression that fails unless some cluster has the instrument in the column given, and the tables
@@ -237,6 +254,9 @@ func (w *window) commonColumns(ctx context.Context, r relation) ([]Column, error
 			return nil, err
 		}
 		for _, column := range own {
+			if slices.Contains(barParts, column.Name) {
+				continue
+			}
 			if indexOf(columns, column.Name) < 0 {
 				columns = append(columns, column)
 			}

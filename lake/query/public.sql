@@ -1,6 +1,7 @@
 -- The tables of the schema public. They have what was sent under its own names, and null for what was not.
 
-{{- define "standing trades"}}{{if .Busts}}(FROM temp.main.stored_trades WHERE internal_bust_of(global_seq, internal_key()) = 0){{else}}temp.main.stored_trades{{end}}{{end}}
+{{- define "unbusted trades"}}{{if .Busts}}(FROM temp.main.stored_trades WHERE internal_bust_of(global_seq, internal_key()) = 0){{else}}temp.main.stored_trades{{end}}{{end}}
+{{- define "standing trades"}}{{if .Continues}}(FROM {{template "unbusted trades" .}} WHERE NOT internal_is_repeated(global_seq)){{else}}{{template "unbusted trades" .}}{{end}}{{end}}
 
 {{- /* Each trade that was busted, at the time of its bust. Another engine's bust may leave out accounts and fees, or fit no trade. */}}
 {{- define "busted trades"}}

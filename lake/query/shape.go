@@ -50,6 +50,7 @@ var viewMacros = func() map[string]*macro {
 // shape is what the definitions of the views depend on. It rarely changes. A history pays only for what it has.
 type shape struct {
 	Common       bool   // the cluster is part of the common view
+	Continues    bool   // it has imports that may be the history of an engine
 	Foreign      bool   // another engine has written the records
 	Currency     string // its currency, as an SQL literal
 	Assets       bool   // it has stated amounts of named assets, which have more decimals than the currency
@@ -90,7 +91,7 @@ func (s shape) For(view string) viewShape { return viewShape{s, view} }
 func (c *cut) shape() shape {
 	k := c.facts
 	s := shape{
-		Common: c.of.prefix != "", Foreign: k.foreign, Currency: quote(k.currency), Assets: k.foreign && k.assets, Units: k.units,
+		Common: c.of.prefix != "", Continues: c.mayContinue(), Foreign: k.foreign, Currency: quote(k.currency), Assets: k.foreign && k.assets, Units: k.units,
 		Busts: k.lastBust > 0, LateLots: c.lots.anyLate,
 		WideLots: overflows(k.lotsMax, c.through), WideTurnover: overflows(k.lotsMax, k.ticksMax), idShape: c.ids,
 	}
@@ -131,7 +132,7 @@ var mention = regexp.MustCompile(`(temp\.main\.|TEMP VIEW )\w+|\w+\(`)
 func (s shape) compile(prefix string) script {
 	views, _ := definitions(s.linked(s.render(viewScript)))
 	statements := slices.Concat(views, s.scopedWithoutCheckpoints(), s.render(notesScript), strings.Split(numericMacros, ";\n"))
-	isOurs := map[string]bool{keyMacro: true, shownMacro: true}
+	isOurs := map[string]bool{keyMacro: true, shownMacro: true, repeatedMacro: true}
 	for _, t := range tables.All {
 		isOurs[storedName(t)] = true
 	}

@@ -30,6 +30,9 @@ func (c *cut) names() []string {
 func (w *window) finder(cuts ...*cut) finder {
 	return func(name string) *definition {
 		for _, c := range cuts {
+			if c.mayContinue() && name == c.of.prefix+repeatedMacro {
+				return c.repeated(cuts)
+			}
 			if d := w.definitionIn(c, name); d != nil {
 				return d
 			}

@@ -81,7 +81,7 @@ CREATE OR REPLACE TEMP MACRO internal_turnover(level, lots) AS {{if or .Units .W
 {{- else -}}
          arg_min(level, place) AS open, max(level) AS high, min(level) AS low, arg_max(level, place) AS close,
          internal_volume(sum(volume)) AS volume, internal_turnover(level, volume) AS turnover, count(*) AS trades
-{{- end}}{{end}}
+{{- end}}{{if .Common}}, min(time) AS internal_first, max(time) AS internal_last{{end}}{{end}}
 {{- define "columns of a bar"}}
 {{- if .AsSent -}}
        open, high, low, close, {{.InLots "bar_volume" "internal_total(stated_quantity, lots, instrument)"}} AS volume,
@@ -93,6 +93,10 @@ CREATE OR REPLACE TEMP MACRO internal_turnover(level, lots) AS {{if or .Units .W
        shown(open * tick) AS open, shown(high * tick) AS high, shown(low * tick) AS low, shown(close * tick) AS close,
        volume, vwap_of(turnover, volume, tick, decimals) AS vwap, trades,
        {{if .Foreign}}internal_quantity(volume, internal_lot(instrument)){{else}}internal_own_quantity(volume, instrument){{end}} AS quantity
+{{- end}}
+{{- if .Common}}, internal_first, internal_last, greatest(decimals, {{.StatedDecimals}}) AS internal_decimals, {{/* see barParts */}}
+       {{if .AsSent}}coalesce(stated_turnover, 0) + coalesce(turnover::DOUBLE * tick::DOUBLE * coalesce(internal_lot(instrument), 1)::DOUBLE, 0)
+       {{- else}}turnover::DOUBLE / volume * tick::DOUBLE * quantity::DOUBLE{{end}} AS internal_value
 {{- end}}{{end}}
 
 -- Prices of trades in steps of time, such as bars('1m') or bars('1 day', 'Asia/Shanghai').

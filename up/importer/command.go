@@ -68,7 +68,7 @@ func Command(format *output.Format, typed []string) *cobra.Command {
 	fs.StringVar(&f.dir, "dir", "", "`directory` of up, which may be running; it is created if it is missing")
 	fs.StringVar(&f.server, "server", "", "`host:port` of a sidecar for imports, instead of --dir")
 	fs.StringVar(&f.tlsDir, "tls-dir", "", "`directory` with tls.crt, tls.key and ca.crt of the role exchange, for --server")
-	fs.StringVar(&f.engine, "engine", engine.ImportEngine, "`name` of the cluster: history, or one that begins with history-")
+	fs.StringVar(&f.engine, "engine", engine.ImportEngine, "`name` of the cluster: history for your venue's own trades, or one that begins with history- for another's")
 	fs.BoolVar(&f.dryRun, "dry-run", false, "only check the files and show what was found; no store is read")
 	fs.BoolVar(&f.lists, "list", false, "show the imports, with their numbers")
 	fs.StringSliceVar(&f.undo, "undo", nil, "`imports` to take back, by their numbers or files; any files that you name take their place")

@@ -139,7 +139,7 @@ func (j *job) endSeries(s *series, f *file) {
 	at, _ := slices.BinarySearchFunc(s.market.waiting, s, func(a, b *series) int { return cmp.Compare(a.claim.First, b.claim.First) })
 	s.market.waiting = slices.Insert(s.market.waiting, at, s)
 	s.market.lacksZone = s.market.lacksZone || f.LacksZone
-	s.market.mayRepeat = s.market.mayRepeat || f.Dump == "" // a venue lists each trade once, and may begin its ids anew each day
+	s.market.isOfNoDump = s.market.isOfNoDump || f.Dump == ""
 }
 
 // entry has complete claims only after job.check. They are sorted by instrument.

@@ -74,7 +74,7 @@ func (j *job) resolve(in *instant) error {
 		return err
 	}
 	if len(j.repeats) > 0 {
-		in.rows = slices.DeleteFunc(in.rows, func(r row) bool { return r.series != inStore && j.repeats[repeat{r.market, r.Time, r.ID}] })
+		in.rows = slices.DeleteFunc(in.rows, func(r row) bool { return j.repeats[repeatOf(r)] })
 	}
 	return j.unite(in)
 }

@@ -47,11 +47,12 @@ type job struct {
 	bad         badRows
 
 	// What the store has:
-	isCompared bool
-	comparedAt uint64 // its sequence number then
-	ledger     ledger
-	terms      map[string]terms
-	undone     []*entry // the imports that this run takes back
+	isCompared  bool
+	meetsEngine bool   // an engine has trades of the same markets and times
+	comparedAt  uint64 // its sequence number then
+	ledger      ledger
+	terms       map[string]terms
+	undone      []*entry // the imports that this run takes back
 
 	// What check finds:
 	repeats        map[repeat]bool
@@ -118,6 +119,9 @@ func (j *job) compare(ctx context.Context, with *store, sequence uint64) error {
 		return j.refusal(ctx, err)
 	}
 	j.plan()
+	if err := j.readEngines(ctx); err != nil {
+		return err
+	}
 	if err := j.readTrades(ctx, with); err != nil {
 		return err
 	}
@@ -157,7 +161,7 @@ func (j *job) check(ctx context.Context) error {
 		}
 	}
 	defer j.identities.close()
-	dropsRepeats := j.equalRows == equalAreSame
+	dropsRepeats := j.equalRows == equalAreSame || j.meetsEngine
 	if dropsRepeats {
 		j.print.Progress("looking for repeated rows")
 		if err := cmp.Or(j.eachInstant(ctx, j.noteIdentities), j.findRepeats(ctx)); err != nil {
@@ -240,6 +244,8 @@ func (j *job) placeOf(r row) string {
 	switch {
 	case len(imports) > 0:
 		return fmt.Sprintf("import %d of %s", imports[0].number, imports[0].label())
+	case r.isOfEngine():
+		return "the engine's cluster " + j.markets[r.market].continuedBy
 	case r.series == inStore:
 		return "the store"
 	case r.line == 0:
@@ -251,6 +257,9 @@ func (j *job) placeOf(r row) string {
 // undoAdvice returns a sentence on how to get rid of a stored trade, or "" for a file's.
 func (j *job) undoAdvice(r row, fault string) string {
 	imports := j.importsOf(r)
+	if r.isOfEngine() {
+		return "If the file is another venue's, give --engine history-NAME. "
+	}
 	if len(imports) == 0 {
 		return ""
 	}

@@ -37,7 +37,7 @@ type market struct {
 
 	lowID, highID uint64 // of the ids that are numbers
 	idsOnlyRise   bool   // each id that was read is a number above all before it
-	mayRepeat     bool
+	isOfNoDump    bool   // a public dump is another venue's, has each trade once, and may begin its ids anew each day
 	// The nearby imports, for checkZone: by their first time modulo zoneStep, and by when their last trade would come.
 	byFirst       map[int64][]owner
 	byShiftedLast map[int64]owner
@@ -48,6 +48,10 @@ type market struct {
 	storedTick, storedLot decimal.Decimal // zero if the store has none
 	tick, lot             decimal.Decimal
 	finestTick            decimal.Decimal // replaces the stored tick if a price needs it
+
+	continuedBy string // the engine's cluster that has the market too, or ""
+	base, quote string // its assets there
+	engineLot   decimal.Decimal
 
 	added           int64
 	quantity, value sum // of the new trades
@@ -127,7 +131,7 @@ func (m *market) usualLot() decimal.Decimal {
 
 // chooseTerms takes the values of the flags, which may be zero.
 func (m *market) chooseTerms(tick, lot decimal.Decimal) error {
-	m.lot = cmp.Or(m.storedLot, lot, m.usualLot())
+	m.lot = cmp.Or(m.storedLot, lot, m.engineLot, m.usualLot())
 	if lot.Units != 0 && lot != m.lot {
 		return fmt.Errorf("--lot %s: %s is stored with the lot %s, which cannot change", lot, m.name, m.lot)
 	}

@@ -66,7 +66,7 @@ func (j *job) coverLookalikes(e *entry) {
 			m.byFirst[c.First%zoneStep] = append(m.byFirst[c.First%zoneStep], owner{e, &e.Claims[i]})
 		}
 		sharesIDs := c.HighID != 0 && c.LowID <= m.highID && m.lowID <= c.HighID
-		looksForRepeats := m.mayRepeat && j.equalRows != equalAreDistinct
+		looksForRepeats := m.isOfNoDump && j.equalRows != equalAreDistinct
 		if looksForRepeats && (sharesIDs || j.earlyTrades[c.Closer]) {
 			m.cover(c.First, c.Last)
 		}

@@ -21,11 +21,14 @@ import (
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 	"github.com/countinghouse/countinghouse/up"
 	"github.com/countinghouse/countinghouse/up/tradefile"
+	"github.com/countinghouse/countinghouse/writer/engine"
 )
 
 const (
 	// requestTrades is the most trades of one request. Each is a transaction.
 	requestTrades = 1 << 13
+	// requestListings is the most listings with fields that a writer takes at once.
+	requestListings = 1 << 10
 	// Each detailsBytes of accounts, orders, fees and fields count as one more.
 	detailsBytes = 64
 	// A call gets callWait for each attempt, and is repeated for outageWait.
@@ -55,18 +58,24 @@ func (j *job) lastSequence(ctx context.Context, to *store) (uint64, error) {
 }
 
 func (j *job) listMarkets(ctx context.Context, to *store) error {
-	req := &pb.ListRequest{Engine: j.engine}
+	var all []*pb.Listing
 	for _, m := range j.marketsOfFiles() {
-		req.Listings = append(req.Listings, &pb.Listing{Instrument: m.name, Tick: m.tick.String(), Lot: m.lot.String(), Base: j.base, Quote: j.quote})
+		l := &pb.Listing{Instrument: m.name, Tick: m.tick.String(), Lot: m.lot.String(), Base: cmp.Or(j.base, m.base), Quote: cmp.Or(j.quote, m.quote)}
+		if j.isOwn(m) {
+			l.Fields = engine.OwnVenue()
+		}
+		all = append(all, l)
 	}
-	if len(req.Listings) == 0 {
-		return nil
+	for some := range slices.Chunk(all, requestListings) {
+		_, err := call(ctx, to.List, &pb.ListRequest{Engine: j.engine, Listings: some})
+		if code := status.Code(err); code == codes.InvalidArgument || code == codes.AlreadyExists {
+			return j.refusal(ctx, errors.New(status.Convert(err).Message()))
+		}
+		if err != nil {
+			return err
+		}
 	}
-	_, err := call(ctx, to.List, req)
-	if code := status.Code(err); code == codes.InvalidArgument || code == codes.AlreadyExists { // it takes all listings or none
-		return j.refusal(ctx, errors.New(status.Convert(err).Message()))
-	}
-	return err
+	return nil
 }
 
 // publish stores a run; see ledger.go.

@@ -20,11 +20,16 @@ const (
 	earlyMax, earlyRows = 1 << 17, 1 << 10
 )
 
-// repeat names the rows of the files that are left out.
+// repeat names rows that are left out.
 type repeat struct {
-	market int32
-	time   int64
-	id     string
+	market               int32
+	time                 int64
+	id                   string
+	isStored, isOfEngine bool
+}
+
+func repeatOf(r row) repeat {
+	return repeat{r.market, r.Time, r.ID, r.series == inStore, r.isOfEngine()}
 }
 
 // byIdentity puts together the trades with one repeatDigest, which is in place of their file. Stored ones come first, then the earliest.
@@ -37,7 +42,7 @@ func byIdentity(a, b *row) int {
 
 // noteIdentities takes each instant once. Ids that have only risen cannot repeat.
 func (j *job) noteIdentities(in *instant) error {
-	if j.equalRows == equalAreDistinct || in.market.idsOnlyRise || !in.market.mayRepeat {
+	if j.equalRows == equalAreDistinct || in.market.idsOnlyRise || !in.market.isOfNoDump {
 		return nil
 	}
 	for _, r := range in.trades {
@@ -62,13 +67,17 @@ func (j *job) findRepeats(ctx context.Context) error {
 		switch {
 		case r.market != first.market || !agree(t, first.Trade):
 			first = r
+		case len(j.repeats) >= repeatsMax:
+			return fmt.Errorf("over %d rows repeat a trade at another time: check --time-zone, or import fewer files at once", repeatsMax)
+		case r.isOfEngine():
+			j.repeats[repeatOf(r)] = true
+		case first.isOfEngine(): // without both, the file does not seem to lack the engine's trade
+			j.repeats[repeatOf(first)], j.repeats[repeatOf(r)] = true, r.series != inStore
 		case r.series == inStore:
 		case j.equalRows != equalAreSame:
 			return j.errRepeat(r, first)
-		case len(j.repeats) == repeatsMax:
-			return fmt.Errorf("over %d rows repeat a trade at another time: check --time-zone, or import fewer files at once", repeatsMax)
 		default:
-			j.repeats[repeat{r.market, r.Time, r.ID}] = true
+			j.repeats[repeatOf(r)] = true
 		}
 		return ctx.Err()
 	})

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -118,6 +119,9 @@ func (j *job) showSummary() {
 	}
 	if len(markets) > 0 {
 		j.print.Table([]string{"INSTRUMENT", "TICK", "LOT", "FIRST", "LAST", "LOW", "HIGH", "NEW", "NEW QUANTITY", "NEW VALUE"}, markets)
+	}
+	if i := slices.IndexFunc(j.markets, func(m *market) bool { return m.continuedBy != "" }); i >= 0 {
+		j.print.Line("The cluster %s continues these markets, such as %s. For another venue's trades, give --engine history-NAME.", j.markets[i].continuedBy, j.markets[i].name)
 	}
 	for _, e := range j.undone {
 		j.print.Line("Taking back import %d of %s.", e.number, e.label())

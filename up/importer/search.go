@@ -84,7 +84,7 @@ const reachQuery = ` UNION ALL BY NAME SELECT coalesce(max(global_seq), 0) AS gl
 func (s *search) readLake(ctx context.Context, lake string, end uint64, isKnownToReach bool) error {
 	var reach uint64
 	query := "(" + s.query(fmt.Sprintf("global_seq > %d AND global_seq <= %d", s.after, end)) + ")" + reachQuery + s.orderBy
-	err := runQuery(ctx, lake, query, func(cells []string) error {
+	err := runQuery(ctx, []string{"--lake", lake}, query, func(cells []string) error {
 		if cells[1] == "end" {
 			reach = numberOf(cells[0])
 			return nil
@@ -98,13 +98,13 @@ func (s *search) readLake(ctx context.Context, lake string, end uint64, isKnownT
 	return err
 }
 
-func runQuery(ctx context.Context, lake, query string, yield func(cells []string) error) error {
+func runQuery(ctx context.Context, source []string, query string, yield func(cells []string) error) error {
 	path, err := program.Beside(sqlProgram)
 	if err != nil {
 		return err
 	}
 	var complaint bytes.Buffer
-	cmd := exec.CommandContext(ctx, path, "--lake", lake, "--output", "csv", "--raw", "--unfinished-imports", "--log-level", "error", "--command", query)
+	cmd := exec.CommandContext(ctx, path, append(source, "--output", "csv", "--raw", "--unfinished-imports", "--log-level", "error", "--command", query)...)
 	cmd.Stderr = &complaint
 	printed, err := cmd.StdoutPipe()
 	if err != nil {

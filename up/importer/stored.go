@@ -87,30 +87,32 @@ func (j *job) readTrades(ctx context.Context, from *store) error {
 	if len(runs) == 0 || len(names) == 0 {
 		return nil
 	}
-	if len(names) > filterNamesMax {
-		names = nil
-	}
 	s := &search{
 		after: runs[0].after, through: runs[len(runs)-1].through, takeRow: r.takeRow, takeEvent: r.takeEvent,
 		query:  func(within string) string { return fmt.Sprintf(tradesQuery, within, condition(names, first, last)) },
-		filter: &feedpb.FollowRequest{Types: []string{"trade", "bust"}, Instruments: names},
+		filter: &feedpb.FollowRequest{Types: []string{"trade", "bust"}},
+	}
+	if len(names) <= filterNamesMax {
+		s.filter.Instruments = names
 	}
 	return s.run(ctx, from)
 }
 
-// condition selects a span of time in SQL, and some instruments unless there are none.
+// condition selects a span of time in SQL, and some instruments unless there are too many.
 func condition(instruments []string, first, last int64) string {
 	const microsecond = 1000 // SQL's times are no finer
 	text := fmt.Sprintf("time BETWEEN '%s' AND '%s'", timeText(first-microsecond), timeText(last+microsecond))
-	if len(instruments) == 0 {
+	if len(instruments) > filterNamesMax {
 		return text
 	}
 	var quoted []string
 	for _, name := range instruments {
-		quoted = append(quoted, "'"+strings.ReplaceAll(name, "'", "''")+"'")
+		quoted = append(quoted, sqlText(name))
 	}
 	return text + " AND instrument IN (" + strings.Join(quoted, ", ") + ")"
 }
+
+func sqlText(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
 type tradeReader struct {
 	*job
@@ -124,6 +126,9 @@ func (t *tradeReader) takeRow(cells []string) error {
 	r.Time, r.Side, r.ID = int64(numberOf(cells[3])), sides[cells[6]], strings.Clone(cells[7])
 	if cells[1] == "bust" {
 		r.series = bustInStore
+	}
+	if cells[1] == "engine" {
+		r.line = inEngine
 	}
 	return t.take(r, cells[2], cells[4], cells[5])
 }

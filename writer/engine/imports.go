@@ -50,3 +50,6 @@ func (runs Runs) Following(earlier uint64) uint64 {
 	}
 	return cmp.Or(earlier, runs.OpenAfter)
 }
+
+// OwnVenue returns the fields with which the importer lists a market of the venue's own history. An engine's market of that name continues it.
+func OwnVenue() map[string]string { return map[string]string{"venue": "own"} }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -30,7 +31,7 @@ type importRig struct {
 }
 
 func (r importRig) command(program string, args ...string) *exec.Cmd {
-	if args[0] == "import" {
+	if args[0] == "import" && !slices.Contains(args, "--instrument") {
 		args = append(args, "--instrument", "BTC-GBP")
 	}
 	cmd := exec.CommandContext(r.Context(), filepath.Join(r.bin, program), args...)
@@ -77,10 +78,13 @@ func (r importRig) besideAnEngine() {
 	first, dir := r.TempDir(), r.TempDir()
 	r.load(3, 3, "--dir", first)
 	up := r.serve("up", "--dir", dir, "--instrument", "A=1", "--pg-listen", anyPort)
-	answer, err := http.Post("http://"+up.HTTP+"/v1/publish", "application/json", strings.NewReader(`{"durable": true, "transactions": [
-		{"sequence": 1, "time": "2025-01-02T12:00:00Z", "events": [{"instrument": "A", "trade": {"tradeId": 1, "price": "1", "volume": 1}}]}]}`))
-	check(r.T, err)
-	check(r.T, answer.Body.Close())
+	publish := func(id int, at string) { // its price is its id
+		answer, err := http.Post("http://"+up.HTTP+"/v1/publish", "application/json", strings.NewReader(fmt.Sprintf(`{"durable": true, "transactions": [
+			{"sequence": %d, "time": "2025-01-02T%sZ", "events": [{"instrument": "A", "trade": {"tradeId": %[1]d, "price": "%[1]d", "volume": 1}}]}]}`, id, at)))
+		check(r.T, err)
+		check(r.T, answer.Body.Close())
+	}
+	publish(1, "12:00:00.0004")
 	sql := connectSQL(r.T, up.SQL)
 	expectSum := func(want string) {
 		r.Helper()
@@ -104,8 +108,26 @@ func (r importRig) besideAnEngine() {
 	if got := *sql.table("select sum(volume)::text from trades where cluster = 'history'").Rows[0][0]; got != "135000001" {
 		r.Errorf("%s lots stand after two imports were taken back, and the first of them was repeated", got)
 	}
+
+	// The engine has the trade 1 before the import, and gets the trade 2 after it.
+	own := filepath.Join(r.TempDir(), "own.csv")
+	check(r.T, os.WriteFile(own, []byte("id,time (UTC),price,qty,buyer_account\n9,2025-01-02 09:00,9,2,al\n1,2025-01-02 12:00,1,1,al\n2,2025-01-02 13:00,2,1,bo\n"), 0o600))
+	check(r.T, r.command("countinghouse", "import", "--dir", dir, "--instrument", "A", own).Run())
+	publish(2, "13:00:00.25")
+	const day = `select string_agg(concat_ws(' ', cluster, open::int, close::int, trades, volume::int, vwap, (select count(*) from instruments where instrument = 'A')))
+		from bars('1d') where instrument = 'A'`
+	if got := *sql.table(day).Rows[0][0]; got != "main 9 2 3 4 5.25 1" {
+		r.Errorf("the day of the move is %s", got)
+	}
+	var page struct{ Found []any }
+	answer, err := http.Get("http://" + up.HTTP + "/v1/fills?accountText=al")
+	check(r.T, err)
+	check(r.T, json.NewDecoder(answer.Body).Decode(&page), answer.Body.Close())
+	if len(page.Found) != 1 {
+		r.Errorf("the customer's imported fills are %v", page.Found)
+	}
 	check(r.T, r.command("countinghouse", "forget", "--dir", dir, "history").Run())
-	expectSum("1.00")
+	expectSum("2.00")
 }
 
 func (r importRig) afterTrimming() {
