@@ -82,7 +82,7 @@ func TestAdviceLeadsToTheTruth(t *testing.T) {
 		"the maker's side":           {file: "A.csv|time,trade_id,price,size,side|" + at + ",1,5,2,sell", picks: "maker-side=side", truth: one + " SIDE_BUY"},
 		"the taker's side":           {file: "A.csv|time,trade_id,price,size,side|" + at + ",1,5,2,sell", picks: "side=side", truth: one + " SIDE_SELL"},
 		"own fills":                  {file: "A.csv|time,price,qty,side,role|" + at + ",5,2,sell,Maker", truth: one},
-		"numbers for sides":          {file: sided + at + ",5,2,,-1", picks: "--sides", fill: []string{"BUY,SELL", "1,-1"}, truth: one + " SIDE_SELL"},
+		"numbers for sides":          {file: sided + at + ",5,2,,-1", picks: "--sides", fill: []string{"BUY-WORD,SELL-WORD", "1,-1"}, truth: one + " SIDE_SELL"},
 		"calls and puts": {
 			file: "A.csv|time,strike,right,price,qty|" + at + ",9,C,5,2|" + at + ",8,P,6,2|" + at + ",9,P,7,2", picks: "suffix=strike suffix=right",
 			truth: "A.9.C 03-04 09:30:00 5 2, A.8.P 03-04 09:30:00 6 2, A.9.P 03-04 09:30:00 7 2",
@@ -108,7 +108,7 @@ func TestAdviceLeadsToTheTruth(t *testing.T) {
 		"one file for two instruments":     {stored: head + at + ",5,2,", file: head + at + ",5,2,", flags: "--instrument B", choices: []int{1}, truth: one + ", B" + one[1:]},
 		"the later piece first":            {stored: "A.txt" + head[5:] + at + ",6,2,2", file: head + at + ",5,2,1", choices: []int{0}, also: "A.txt", truth: one + ", A 03-04 09:30:00 6 2"},
 
-		"an auction":                  {file: sided + at + ",5,2,,0|1709544601,6,2,,2", flags: "--sides 1,2", picks: "--sides", fill: []string{"BUY,SELL", "1,2,0"}, truth: two + " SIDE_SELL"},
+		"an auction":                  {file: sided + at + ",5,2,,0|1709544601,6,2,,2", flags: "--sides 1,2", picks: "--sides", fill: []string{"BUY-WORD,SELL-WORD", "1,2,0"}, truth: two + " SIDE_SELL"},
 		"18 decimals":                 {file: head + at + ",5,1.999999999999999944,", truth: one},
 		"a comma and three decimals":  {file: "A.csv|time;price;qty|" + at + ";5,000;2", picks: ",", truth: one},
 		"a dividend":                  {file: "A.csv|Action,time,price,qty|Verkauf," + at + ",5,2|Dividende," + at + ",1,2", flags: "--skip-bad-rows", picks: "--only", fill: []string{"WORD,...", "verkauf"}, truth: one},
@@ -219,7 +219,7 @@ func TestTheSummaryShowsWhatIsStoredAndWhatIsLeftOut(t *testing.T) {
 	code := program.Run(t.Context(), cmd, strings.Fields("--dry-run --skip-bad-rows --instrument A -"), &out, io.Discard)
 	var r result
 	must(0, json.Unmarshal([]byte(out.String()), &r))
-	first := []shownRow{{"2023-11-14T22:13:20Z", "A", "9", "2", "none", ""}, {"2023-11-14T22:13:21Z", "A", "10.5", "0.25", "sell", ""}}
+	first := []shownRow{{"2023-11-14T22:13:20Z", "A", "9", "2", "none", "", "", ""}, {"2023-11-14T22:13:21Z", "A", "10.5", "0.25", "sell", "", "", ""}}
 	if s := r.Instruments[0]; code != 0 || s.Low != "9" || s.High != "10.5" || s.NewValue != "20.625" || r.Bad != 2 || !slices.Equal(r.FirstRows, first) {
 		t.Errorf("%d: %s", code, &out)
 	}

@@ -32,6 +32,12 @@ func (l commandLine) with(flags ...string) commandLine {
 	return commandLine{slices.Concat(l.flags, flags), l.files}
 }
 
+// only leaves out the other files.
+func (l commandLine) only(path string, paths []string) commandLine {
+	isFile := func(arg string) bool { return slices.Contains(paths, arg) }
+	return commandLine{slices.DeleteFunc(slices.Clone(l.flags), isFile), append(slices.DeleteFunc(slices.Clone(l.files), isFile), path)}
+}
+
 func (l commandLine) String() string { return quoted(slices.Concat(l.flags, l.files)) }
 
 // quoted leaves the key of time='Trade Time' outside the quotes.
@@ -39,7 +45,7 @@ func quoted(args []string) string {
 	words := make([]string, len(args))
 	for i, arg := range args {
 		words[i] = shell.Quote(arg)
-		if key, value, isPair := strings.Cut(arg, "="); isPair && shell.Quote(key) == key {
+		if key, value, isPair := strings.Cut(arg, "="); isPair && shell.Quote(key) == key && !strings.Contains(value, "=") {
 			words[i] = key + "=" + shell.Quote(value)
 		}
 	}
@@ -64,6 +70,7 @@ func offers(p *tradefile.Proposal, line commandLine) (all []offer) {
 			gaps, choice = append(gaps, fmt.Sprint("ANSWER-", i+1)), q
 		}
 	}
+	conditions = slices.Compact(conditions)
 	if len(gaps) != 1 {
 		if len(gaps) > 0 {
 			conditions = append(conditions, "each ANSWER is the flags that you choose above")
@@ -85,6 +92,7 @@ func showColumns(to io.Writer, p *tradefile.Proposal) {
 	output.New(output.Human, to, nil).Table([]string{"COLUMN", "READ AS", "FIRST VALUES"}, rows)
 	if slices.ContainsFunc(p.Flags, func(flag string) bool { return strings.HasPrefix(flag, "ignore=") }) {
 		fmt.Fprintln(to, "To keep the other columns with each trade, write fields= in place of ignore=.")
+		fmt.Fprintln(to, "Accounts, orders and fees have roles, such as --columns taker-fee=COLUMN,buyer-account=COLUMN.")
 	}
 }
 

@@ -41,6 +41,8 @@ type flags struct {
 	skipsBadRows        bool
 	lists, replace      bool
 	undo                []string
+
+	reading string // the last path that was opened
 }
 
 // Command returns the command "import". typed is the program's whole command line, which it prints again with further flags.
@@ -113,9 +115,14 @@ func (f *flags) converse(cmd *cobra.Command, format output.Format, line commandL
 	for {
 		err := f.runOnce(cmd, p, paths)
 		proposal, isProposal := errors.AsType[*tradefile.Proposal](err)
-		switch {
-		case !isProposal:
+		if !isProposal {
 			return err
+		}
+		if f.reading != paths[0] && len(proposal.Flags) > 0 { // the flags would not fit the files before it
+			p.Note("%s has other columns than the files before it. Import the other files with a command of their own.", f.reading)
+			line, paths = line.only(f.reading, paths), []string{f.reading}
+		}
+		switch {
 		case format == output.JSON:
 			return errors.Join(err, p.JSON(map[string]any{"proposal": proposal, "commands": offers(proposal, line)}))
 		case !asks:

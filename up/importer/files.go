@@ -43,6 +43,7 @@ type series struct {
 
 func (j *job) readFiles(ctx context.Context, paths []string) error {
 	for _, path := range paths {
+		j.reading = path
 		err := tradefile.Each(path, j.stdin, func(name string, from io.Reader) error { return j.readFile(ctx, name, from) })
 		if err != nil {
 			return err

@@ -49,6 +49,12 @@ type shownRow struct {
 	Quantity   string `json:"quantity"`
 	TakerSide  string `json:"takerSide"`
 	ID         string `json:"id"`
+	Maker      string `json:"maker,omitempty"` // account, order and fee
+	Taker      string `json:"taker,omitempty"`
+}
+
+func partyText(p tradefile.Party) string {
+	return strings.Join(strings.Fields(p.Account+" "+p.Order+" "+p.Fee+" "+p.FeeAsset), " ")
 }
 
 func timeText(at int64) string { return time.Unix(0, at).UTC().Format(time.RFC3339Nano) }
@@ -68,8 +74,9 @@ func (j *job) firstRows() []shownRow {
 	for _, trades := range j.firstInstants {
 		j.putInOrder(trades)
 		for _, r := range trades[:min(len(trades), rowsShown-len(shown))] {
+			maker, taker, _, _ := r.Details.Unpack()
 			side := [...]string{"none", "buy", "sell"}[r.Side]
-			shown = append(shown, shownRow{timeText(r.Time), j.markets[r.market].name, r.Price.String(), r.Quantity.String(), side, r.ID})
+			shown = append(shown, shownRow{timeText(r.Time), j.markets[r.market].name, r.Price.String(), r.Quantity.String(), side, r.ID, partyText(maker), partyText(taker)})
 		}
 	}
 	return shown
@@ -105,12 +112,16 @@ func (j *job) showSummary() {
 		return
 	}
 	var first, markets [][]string
-	for _, r := range j.firstRows() {
-		first = append(first, []string{r.Time, r.Instrument, r.Price, r.Quantity, r.TakerSide, r.ID})
+	header, shown := []string{"FIRST TRADES (UTC)", "INSTRUMENT", "PRICE", "QUANTITY", "TAKER", "ID"}, j.firstRows()
+	if slices.ContainsFunc(shown, func(r shownRow) bool { return r.Maker+r.Taker != "" }) {
+		header = append(header, "MAKER'S ACCOUNT, ORDER, FEE", "TAKER'S")
+	}
+	for _, r := range shown {
+		first = append(first, []string{r.Time, r.Instrument, r.Price, r.Quantity, r.TakerSide, r.ID, r.Maker, r.Taker}[:len(header)])
 	}
 	if len(first) > 0 {
 		j.print.Line("")
-		j.print.Table([]string{"FIRST TRADES (UTC)", "INSTRUMENT", "PRICE", "QUANTITY", "TAKER", "ID"}, first)
+		j.print.Table(header, first)
 		j.print.Line("")
 	}
 	for _, m := range j.marketsOfFiles() {

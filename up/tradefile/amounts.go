@@ -36,6 +36,8 @@ func Exact(n table.Number) (decimal.Decimal, bool) {
 	return decimal.Decimal{Units: units, Scale: uint8(n.Decimals())}, fits && n.Decimals() <= table.DecimalsMax
 }
 
+var printedFloats = give("a program has printed floating-point numbers", "--floats")
+
 // amount reads the number of a price or a quantity.
 func (r *reader) amount(column int, number string) decimal.Decimal {
 	n := r.NumberOf(column, number)
@@ -57,7 +59,7 @@ func (r *reader) amount(column int, number string) decimal.Decimal {
 	case r.Floats:
 		r.ask(column, "has too many digits", give("it may be rounded", "--round"))
 	default:
-		r.ask(column, "has too many digits", give("a program has printed floating-point numbers", "--floats"), give("it may be rounded", "--round"))
+		r.ask(column, "has too many digits", printedFloats, give("it may be rounded", "--round"))
 	}
 	return d
 }

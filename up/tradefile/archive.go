@@ -60,7 +60,7 @@ func withTable(kind table.Any, from io.Reader, seen io.Writer, use func(*table.H
 			return err
 		}
 		head := kind.OpenRows(rows.Names, rows.Sample(), rows.Next)
-		head.Float32s = rows.Float32s
+		head.Float32s, head.Unread = rows.Float32s, rows.Lists
 		return use(head)
 	})
 }

@@ -119,12 +119,13 @@ func (r *reader) idIn(column int) string {
 		return ""
 	}
 	if strings.ContainsAny(text, ".,+ ") && floatID.MatchString(text) {
-		n := r.Number(column)
+		n, _ := r.NumberIn(text)
 		if n.Magnitude() > table.FloatDigits || strings.Contains(text, "+") {
 			without := roles[column].name + "=,ignore=" + r.columns.spell(r.columns.at[column])
 			r.ask(column, "is a floating-point number, and may have lost digits", give("the original file is gone", "--columns", without))
+			return text
 		}
-		return n.String()
+		return r.Number(column).String()
 	}
 	if len(text) > idBytesMax || !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
 		r.Fail(column, "%.40q: an id has up to %d bytes of printable UTF-8", text, idBytesMax)

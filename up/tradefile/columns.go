@@ -80,7 +80,8 @@ func keyOf(heading string) string { return table.Key(zoneInHeading.ReplaceAllStr
 
 // isKnown reports whether a heading is likely to be a role's.
 func (o *Options) isKnown(heading string) bool {
-	return slices.ContainsFunc(roles, func(r role) bool {
+	isVital := slices.ContainsFunc(roles[:quantity+1], func(r role) bool { return len(heading) > 1 && r.resembles(keyOf(heading)) })
+	return isVital || slices.ContainsFunc(roles, func(r role) bool {
 		given := o.Columns[r.name]
 		isGiven := strings.Trim(given, "0123456789") != "" && table.Key(given) == table.Key(heading)
 		return isGiven || slices.Contains(r.plain, keyOf(heading))
@@ -169,7 +170,7 @@ func (c *columns) cellsWhere(fits func(cell int) bool) (cells []int) {
 	return cells
 }
 
-// placeGiven lets fields and ignore name columns that have another role, or that only other files have.
+// placeGiven lets fields and ignore name columns that have another role, and ignore those that only other files have.
 func (c *columns) placeGiven() error {
 	for i, role := range roles {
 		given := c.given[role.name]
@@ -180,7 +181,7 @@ func (c *columns) placeGiven() error {
 		for _, heading := range headings {
 			cell := cellNamed(c.names, heading)
 			isTaken := cell >= 0 && slices.Contains(c.at[:firstOfParties], cell)
-			isSpare := cell < 0 || slices.Contains(c.at, cell)
+			isSpare := cell < 0 && i == ignore || cell >= 0 && slices.Contains(c.at, cell)
 			switch {
 			case heading == "", i >= fields && isSpare, slices.Contains(c.lists[i], cell):
 			case cell < 0, isTaken:
@@ -200,7 +201,8 @@ func (c *columns) placePlain(namesSides bool) {
 	for i, role := range roles[:suffix] {
 		cells := c.cellsWhere(func(cell int) bool {
 			isSide := i == side && namesSides && c.keys[cell] == role.name
-			return !c.uses(cell) && (isSide || slices.Contains(role.plain, c.keys[cell]))
+			hasOtherUnit := strings.ContainsFunc(c.names[cell], func(sign rune) bool { return sign == '%' || i == quantity && unicode.Is(unicode.Sc, sign) })
+			return !c.uses(cell) && !hasOtherUnit && (isSide || slices.Contains(role.plain, c.keys[cell]))
 		})
 		isSecondSide := i >= side && i <= buyerIsMaker && c.hasSide()
 		isDateAlone := i == date && c.at[moment] < 0 // it may be the time

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/countinghouse/countinghouse/internal/cli/table"
 	"github.com/countinghouse/countinghouse/record"
@@ -22,12 +23,12 @@ const (
 
 func rolesOfParties() (all []role) {
 	for _, party := range [][2]string{{"maker", "maker"}, {"taker", "taker"}, {"buyer", "buy"}, {"seller", "sell"}} {
-		name, spelled := party[0], strings.NewReplacer("_", party[0], "~", party[1], "*", "^("+party[0]+"|"+party[1]+")").Replace
+		name, spelled := party[0], strings.NewReplacer("_", party[0], "~", party[1], "@", "("+party[0]+"|"+party[1]+")").Replace
 		all = append(all,
-			newRole(name+"-account", spelled("_account _accountid _user _userid ~account"), spelled(`*(id|uid|name|(user|acc|member|customer|client).*)?$`)),
-			newRole(name+"-order", spelled("_order _orderid ~order ~orderid"), spelled(`*(oid|order(no|number|uuid|ref))$`)),
-			newRole(name+"-fee", spelled("_fee ~fee"), spelled(`*(fees|feeamount|commission)$`)),
-			newRole(name+"-fee-asset", spelled("_feeasset _feecurrency ~feeasset ~feecurrency"), spelled(`*(fee|commission)(asset|currency|ccy|coin|token)`)))
+			newRole(name+"-account", spelled("_account _accountid _user _userid ~account"), spelled(`^@(id|uid|name|(user|acc|member|customer|client).*)?$`)),
+			newRole(name+"-order", spelled("_order _orderid ~order ~orderid"), spelled(`^@(oid|order(no|number|uuid|ref))$`)),
+			newRole(name+"-fee", spelled("_fee ~fee"), spelled(`^(@(fees|feeamount|commission)|fee@)$`)),
+			newRole(name+"-fee-asset", spelled("_feeasset _feecurrency ~feeasset ~feecurrency"), spelled(`^@(fee|commission)(asset|currency|ccy|coin|token)`)))
 	}
 	return all
 }
@@ -118,7 +119,9 @@ func (r *reader) keepRow(column int) {
 	if cause == nil || errors.Is(cause, table.ErrMark) {
 		return
 	}
-	r.Forgive()
+	if _, isOfRow := r.Forgive(); !isOfRow {
+		return
+	}
 	asField := roles[column].name + "=,fields=" + r.columns.spell(r.columns.at[column])
 	r.questions = append(r.questions, Question{cause.Error(), []Answer{give("the column is to be kept as a text", "--columns", asField)}})
 }
@@ -133,11 +136,15 @@ func (r *reader) fee(column, assetColumn int) (amount, asset string) {
 	if r.Floats {
 		n = n.WithoutNoise()
 	}
-	if n.Decimals() > record.AssetDecimalsMax || n.Magnitude() > record.AssetWholeDigitsMax {
-		r.Fail(column, "%.40q has more than %d digits before the point or %d after (--floats takes off printing noise)", r.Text(column), record.AssetWholeDigitsMax, record.AssetDecimalsMax)
-	}
 	asset = cmp.Or(r.idIn(assetColumn), unit)
-	if err := record.CheckPublishedName(cmp.Or(asset, record.NoCurrency)); err != nil {
+	switch err := record.CheckPublishedName(cmp.Or(asset, record.NoCurrency)); {
+	case n.Decimals() > record.AssetDecimalsMax && !r.Floats:
+		r.ask(column, "has too many digits", printedFloats)
+	case n.Decimals() > record.AssetDecimalsMax, n.Magnitude() > record.AssetWholeDigitsMax:
+		r.Fail(column, "%.40q has more than %d digits before the point or %d after", r.Text(column), record.AssetWholeDigitsMax, record.AssetDecimalsMax)
+	case utf8.RuneCountInString(unit) > 1 && unit != asset:
+		r.Fail(column, "%.40q is not in its asset %s", r.Text(column), asset)
+	case err != nil:
 		r.Fail(column, "its asset %w", err)
 	}
 	return n.String(), asset

@@ -27,7 +27,7 @@ var dumps = []dump{
 	{name: "Bybit spot", first: regexp.MustCompile(`^id timestamp price volume side( rpi)?$`), columns: "id=1 time=2 price=3 quantity=4 side=5", spare: 1},
 	{name: krakenQuarterly, first: regexp.MustCompile(`^Price Volume Timestamp Type Miscellaneous Trade ID$`), columns: "price=1 quantity=2 time=3 side=4 id=7", spare: 1},
 	// These three numbers could be anybody's, in another order, so the name must be Kraken's too.
-	{name: "Kraken", first: regexp.MustCompile(`^\d{10}([.,]\d+)? \d\S* \d\S*$`), columns: "time=1 price=2 quantity=3", file: regexp.MustCompile(`^[A-Z0-9]{4,}[._ ]`)},
+	{name: "Kraken", first: regexp.MustCompile(`^\d{10}([.,]\d+)? \d\S* \d\S*$`), columns: "time=1 price=2 quantity=3", file: regexp.MustCompile(`^[A-Z0-9.]+(USD|EUR|GBP|CAD|JPY|CHF|AUD|AED|XBT|BTC|ETH|DAI|DOT|SOL|POL)[A-Z0-9]{0,2}[._ ]`)},
 }
 
 // krakenQuarterly has a header that leaves out the fifth of its columns.

@@ -30,7 +30,7 @@ func TestTwoPairsInManyForms(t *testing.T) {
 		{`{"id":1,"data":` + a + "}\n" + `{"id":1,"time":5,"data":` + c + "}", Options{Columns: given("ignore=id+time")}},
 		{`{"action":"insert","data":[` + a + "," + strings.Repeat(" ", 100_000) + c + "]}", Options{Columns: given("ignore=action")}},
 		{text: "{\n \"result\": {\"list\": [\n" + a + ",\n" + c + "]}}"},
-		{a[:len(a)-1] + `,"fees":[{"cost":1},{"cost":2}],"info":{"price":9}}` + "\n" + c, Options{Columns: given("ignore=info.price")}},
+		{a[:len(a)-1] + `,"fees":[{"cost":1},{"cost":2}],"info":{"price":9}}` + "\n" + c, Options{Columns: given("ignore=info.price+fees")}},
 		{gbk, inGBK},
 		{"\ufeff" + a + "\n" + c, inGBK},
 		{"symbol,time,price,amount,volume,is_buyer_maker\nA B,1706792400,2.5,7.5,3,f\nC,1706792400,4,20,5,t", Options{Columns: given("quantity=volume,ignore=amount+volume")}},

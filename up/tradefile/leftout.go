@@ -91,6 +91,13 @@ func (r *reader) passesOver() bool {
 
 var digits = regexp.MustCompile(`\d[\d.,]*`)
 
+var skipRows = give("bad rows are to be left out", "--skip-bad-rows")
+
+// isOnlyOfBadRows reports whether no flag would read a row.
+func (s *survey) isOnlyOfBadRows() bool {
+	return len(s.open) == 0 && len(s.Questions) == 1 && s.Questions[0].Answers[0].If == skipRows.If
+}
+
 // leaveOut passes over the bad row if that was asked for. Otherwise it asks.
 func (r *reader) leaveOut() error {
 	cause := r.Err()
@@ -102,7 +109,7 @@ func (r *reader) leaveOut() error {
 		r.note(Question{cause.Error(), []Answer{give("a comma precedes the decimals", "--decimal-mark", ","), give("a point does", "--decimal-mark", ".")}})
 	case r.isTentative: // the fault may be that of the column which stands in
 	case r.Skip == nil:
-		r.note(Question{cause.Error(), []Answer{give("bad rows are to be left out", "--skip-bad-rows")}})
+		r.note(Question{cause.Error(), []Answer{skipRows}})
 	case r.survey == nil:
 		r.found.Bad++
 		r.found.count(digits.ReplaceAllString(cause.Error(), "0"), cause.Error())

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/countinghouse/countinghouse/internal/cli/table"
@@ -87,8 +88,9 @@ func (r *reader) ask(column int, fault string, answers ...Answer) {
 
 // note keeps the first question with these answers.
 func (r *reader) note(q Question) {
+	const questionsMax = 30
 	r.beginSurvey()
-	if !slices.ContainsFunc(r.survey.Questions, func(old Question) bool { return slices.Equal(old.Answers[0].Flags, q.Answers[0].Flags) }) {
+	if len(r.survey.Questions) < questionsMax && !slices.ContainsFunc(r.survey.Questions, func(old Question) bool { return slices.Equal(old.Answers[0].Flags, q.Answers[0].Flags) }) {
 		r.survey.Questions = append(r.survey.Questions, q)
 	}
 }
@@ -101,10 +103,13 @@ var (
 	// divides matches the headings of columns that may tell trades from other rows, or one instrument from another.
 	divides = regexp.MustCompile(`action|type|typ$|status|event|kind|cancel|corr|code$|exchange$|venue|category|strike|expir|right|call|suffix|^(currency|market)$|类别|操作`)
 	cancels = regexp.MustCompile(`(?i)cancel|bust|revers|撤`)
-	ofOrder = regexp.MustCompile(`order|fee|commission`)
+	ofOrder = regexp.MustCompile(`order|fee|commission|id$`)
+	// vague matches the headings that may name a venue or a person instead of the instrument.
+	vague = regexp.MustCompile(`^(s|market|coin|asset|code|name)$`)
 	// sideForms match the words that seem to mean buy, and sell.
-	sideForms = []*regexp.Regexp{regexp.MustCompile(`(?i)(\b|_)(buy|bought|b)(\b|_)|[买買]`), regexp.MustCompile(`(?i)(\b|_)(sell|sold|s)(\b|_)|[卖賣売]`)}
-	nameSides = fill("these are the words for buy, for sell, and perhaps for neither; + joins several", "--sides", "", "BUY,SELL")
+	sideForms      = []*regexp.Regexp{regexp.MustCompile(`(?i)(\b|_)(buy|bought)(\b|_)|^b$|[买買]`), regexp.MustCompile(`(?i)(\b|_)(sell|sold)(\b|_)|^s$|[卖賣売]`)}
+	nameInstrument = fill("all rows are of one instrument", "--instrument", "", "NAME")
+	nameSides      = fill("you fill in the file's words for buy and sell (B+BC joins two, and a third means neither)", "--sides", "", "BUY-WORD,SELL-WORD")
 )
 
 // mostly reports whether most of a column's first values fit.
@@ -113,10 +118,10 @@ func (c *columns) mostly(cell int, fits func(string) bool) bool {
 	return 2*len(slices.DeleteFunc(slices.Clone(all), fits)) < len(all)
 }
 
-func (r *reader) isNumber(text string) bool {
+func (r *reader) isAmount(text string) bool {
 	number, _ := cutCurrency(text)
-	_, is := r.NumberIn(number)
-	return is
+	n, is := r.NumberIn(number)
+	return is && n != table.Number{}
 }
 
 func (r *reader) isTime(text string) bool {
@@ -128,7 +133,8 @@ func (r *reader) isTime(text string) bool {
 func isTruth(text string) bool { return indexFold(truthWords[:2], text) >= 0 }
 
 func seemsSide(text string) bool {
-	return sideForms[buys].MatchString(text) != sideForms[sells].MatchString(text) && !cancels.MatchString(text)
+	const wordsBytesMax = 32
+	return len(text) <= wordsBytesMax && sideForms[buys].MatchString(text) != sideForms[sells].MatchString(text) && !cancels.MatchString(text)
 }
 
 // couldFill reports whether a column's heading and first values suit a role.
@@ -144,9 +150,11 @@ func (r *reader) couldFill(role, cell int) bool {
 		resembles = resembles && (role == price || !strings.Contains(key, "price"))
 		isUnnamed := !isAmount && !c.mostly(cell, r.isTime) && !roles[date].resembles(key) && !roles[moment].resembles(key)
 		isInDoubt := c.at[role] < 0 && (role == quantity || !slices.ContainsFunc(c.keys, roles[price].resembles)) // an amount may be money
-		return c.mostly(cell, r.isNumber) && (resembles || isUnnamed && isInDoubt)
+		return c.mostly(cell, r.isAmount) && (resembles || isUnnamed && isInDoubt)
 	case side:
-		return resembles && len(c.values(cell)) > 0 || c.mostly(cell, seemsSide)
+		words := slices.Compact(slices.Sorted(slices.Values(c.values(cell))))
+		isTwoWords := len(words) == 2 && key == "type"
+		return resembles && len(words) > 0 || isTwoWords || c.mostly(cell, seemsSide) || len(words) <= 3 && slices.ContainsFunc(words, seemsSide)
 	}
 	return resembles && len(c.values(cell)) > 0 && !c.mostly(cell, seemsSide) && !c.mostly(cell, isTruth)
 }
@@ -170,12 +178,6 @@ func (r *reader) proposeRoles() {
 		}
 	}
 	slices.Reverse(s.Questions)
-	mayNameInstrument := c.at[instrument] >= 0 || r.hasInstrument()
-	if name := instrumentIn(r.found.Name); !mayNameInstrument && name != "" {
-		r.note(Question{"only the file's name has an instrument", []Answer{give("the instrument is "+name, "--instrument-from-name")}})
-	} else if !mayNameInstrument {
-		r.note(Question{"nothing says which instrument this is (--columns instrument=COLUMN reads a column)", []Answer{fill("all rows are of one instrument", "--instrument", "", "NAME")}})
-	}
 }
 
 func (r *reader) proposeRole(role int) {
@@ -184,18 +186,22 @@ func (r *reader) proposeRole(role int) {
 		isFree := slices.Contains(s.open, cell) && (!c.uses(cell) || slices.Contains(s.asked, cell))
 		return cell == c.at[role] || isFree && r.couldFill(role, cell)
 	})
+	mayBeNone := role == instrument && !slices.ContainsFunc(cells, func(cell int) bool { return !vague.MatchString(c.keys[cell]) })
 	q := Question{Text: fmt.Sprintf("which column is the %s?", roles[role].name)}
 	switch {
 	case len(cells) == 0 && role <= quantity:
-		q.Answers, r.isTentative = []Answer{fill("that is its heading, or its number from 1", "--columns", roles[role].name+"=", "COLUMN")}, true
+		q.Answers, r.isTentative = []Answer{fill("COLUMN is a heading, or a number from 1", "--columns", roles[role].name+"=", "COLUMN")}, true
 	case len(cells) == 0, len(cells) == 1 && cells[0] == c.at[role]:
 		return
-	case len(cells) == 1 && !slices.Contains(s.asked, cells[0]):
+	case len(cells) == 1 && !slices.Contains(s.asked, cells[0]) && !mayBeNone:
 		c.at[role], s.Flags = cells[0], append(c.flag(role, cells[0]), s.Flags...)
 		return
 	default:
 		for _, cell := range cells {
 			q.Answers = append(q.Answers, give(fmt.Sprintf("the first %s is %.40q", roles[role].name, cellOf(c.values(cell), 0)), c.flag(role, cell)...))
+		}
+		if mayBeNone {
+			q.Answers = append(q.Answers, nameInstrument)
 		}
 		c.at[role], s.asked, r.isTentative = cells[0], append(s.asked, cells...), true
 	}
@@ -238,7 +244,7 @@ func (r *reader) withSides(a Answer, cell int) Answer {
 		list := cmp.Or(strings.Join(words[buys], "+"), "buy") + "," + cmp.Or(strings.Join(words[sells], "+"), "sell") + "," + strings.Join(words[neither], "+")
 		a.Flags = append(a.Flags, "--sides", strings.TrimSuffix(list, ","))
 	case len(unknown) > 0:
-		a.Flags, a.Blank = append(a.Flags, nameSides.Flags...), nameSides.Blank
+		a.If, a.Flags, a.Blank = a.If+", and "+nameSides.If, append(a.Flags, nameSides.Flags...), nameSides.Blank
 	}
 	return a
 }
@@ -279,8 +285,49 @@ func (r *reader) askDivision(cell int) {
 	}
 	s.asked = append(s.asked, cell)
 	s.Questions = append(s.Questions, Question{fmt.Sprintf("the column %s has %.300q", c.spell(cell), s.values[cell]), []Answer{
-		fill("only the rows with these words are trades", "--only", c.spell(cell)+"=", "WORD,..."),
-		give("the column tells instruments apart", c.flag(suffix, cell)...), give("all rows are trades of the same instruments"),
+		c.onlyRows(cell), give("the column tells instruments apart", c.flag(suffix, cell)...), give("all rows are trades of the same instruments"),
+	}})
+}
+
+func (c *columns) onlyRows(cell int) Answer {
+	return fill("only the rows with those words are trades", "--only", c.spell(cell)+"=", "WORD,...")
+}
+
+// askInstrument is for a file in which no column seems to name it.
+func (r *reader) askInstrument() {
+	c, s := r.columns, r.survey
+	q := Question{"which instrument is this?", []Answer{nameInstrument}}
+	if name := instrumentIn(r.found.Name); name != "" {
+		q.Answers[0] = give("the instrument is "+name+", as in the file's name", "--instrument-from-name")
+	}
+	if slices.ContainsFunc(s.open, func(cell int) bool { return !c.uses(cell) && !slices.Contains(s.asked, cell) && s.mayName(cell) }) {
+		q.Answers = append(q.Answers, fill("a column names several", "--columns", "instrument=", "COLUMN"))
+	}
+	if !r.hasInstrument() {
+		s.Questions = append(s.Questions, q)
+	}
+}
+
+// mayName reports whether a column has several values that are no amounts.
+func (s *survey) mayName(cell int) bool {
+	return len(s.values[cell]) > 1 && !slices.ContainsFunc(s.values[cell], func(text string) bool {
+		_, err := strconv.ParseFloat(text, 64)
+		return err == nil && len(text) < idBytesMax/4 || isTruth(text) || dateForm.MatchString(text)
+	})
+}
+
+// askStrays is for the fields that JSON gains after its first lines. Naming them in a list makes columns of them.
+func (r *reader) askStrays() {
+	var flags []string
+	list := strings.Join(r.Strays(), "+")
+	for _, name := range r.Strays() {
+		if i := slices.IndexFunc(roles, func(o role) bool { return slices.Contains(o.plain, keyOf(lastPart(name))) }); i >= 0 && !r.Has(i) {
+			flags = append(flags, "--columns", roles[i].name+"="+name)
+		}
+	}
+	r.questions = append(r.questions, Question{fmt.Sprintf("line %d has fields that the first lines lack: %.300q", r.Line(), r.Strays()), []Answer{
+		give("the further fields are to be kept", slices.Concat(flags, []string{"--columns", "fields=" + list})...),
+		give("they make no difference", slices.Concat(flags, []string{"--columns", "ignore=" + list})...),
 	}})
 }
 
@@ -298,13 +345,14 @@ func (r *reader) proposal() *Proposal {
 	c, s := r.columns, r.survey
 	if i := slices.IndexFunc(s.Questions, func(q Question) bool { return q.Answers[0].If == nameSides.If }); i >= 0 {
 		cell := max(c.at[side], c.at[makerSide])
-		s.Questions[i].Answers = []Answer{r.withSides(give(nameSides.If), cell), fill("only the rows with these words are trades", "--only", c.spell(cell)+"=", "WORD,...")}
+		s.Questions[i].Answers = []Answer{r.withSides(give("all rows are trades"), cell), c.onlyRows(cell)}
 	}
 	r.askScale()
 	r.askSide()
 	for _, cell := range s.open {
 		r.askDivision(cell)
 	}
+	r.askInstrument()
 	others := c.cellsWhere(func(cell int) bool {
 		return slices.Contains(s.asked, cell) || slices.Contains(s.open, cell) && !c.uses(cell)
 	})

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/countinghouse/countinghouse/record"
 )
 
 func TestNoColumnIsTakenWhileAnotherIsOpen(t *testing.T) {
@@ -24,7 +26,7 @@ func TestNoColumnIsTakenWhileAnotherIsOpen(t *testing.T) {
 		{lines: "price;qty;side|5;2;buy", want: "5×2", Options: Options{Columns: given("side=")}},
 		{lines: "price;qty;how|5;2;Market buy|5;2;STOP_SELL", want: "[--columns side=how --sides Market buy,STOP_SELL]"},
 		{lines: "price;qty;m|5;2;true", want: "[--columns buyer-is-maker=m]"},
-		{lines: "price;qty;taker_side|5;2;B|5;2;SS", want: "[--sides BUY,SELL]", Options: Options{Skip: skip}},
+		{lines: "price;qty;taker_side|5;2;B|5;2;SS", want: "[--sides BUY-WORD,SELL-WORD]", Options: Options{Skip: skip}},
 		{lines: "price;qty;side|5;2;BC|6;2;+|7;2;SS", want: "5×2 6×2 7×2", Options: Options{Sides: []string{"b+bc", "s+ss", "+"}}},
 		{lines: "Action;price;qty" + strings.Repeat("|buy;5;1", 40) + "|Cancel Buy;5;1", want: "[--only Action=WORD,...]", Options: Options{Skip: skip}},
 		{lines: "name;price;qty|Apple;50;1|Tesla;200;2", want: "[--columns suffix=name]", Options: Options{Instrument: "X"}},
@@ -33,6 +35,12 @@ func TestNoColumnIsTakenWhileAnotherIsOpen(t *testing.T) {
 		{lines: "ts_event;price;size|x;5000000000;2", want: "[--scale price=1e-9]"},
 		{lines: "price;qty;maker_id;buyer|5;2;7;true", want: "--columns maker-account=maker_id --columns ignore=buyer"},
 		{lines: "price;qty;maker_fee|5;2;1|5;2;free", want: "[--columns maker-fee=,fields=maker_fee]", Options: Options{Skip: skip}},
+		{lines: "price ($);size ($)|60000;1200", want: "--columns quantity=size ($)"},
+		{lines: "price;qty;side|5;2;Bán", want: "--sides BUY-WORD,SELL-WORD"},
+		{lines: "price;qty;note|5;2;a", want: "name one of", Options: Options{Columns: given("fields=nonsense")}},
+		{lines: "price;qty;buyUserId;fee_buy|5;2;7;1", want: "--columns buyer-account=buyUserId --columns buyer-fee=fee_buy"},
+		{lines: "price;qty;taker_fee;taker_fee_asset|5;2;0.1BNB;USD", want: "is not in its asset"},
+		{lines: "price;qty;taker_account|5;2;\"a\nb\"", want: "printable"},
 		{lines: "price;qty;maker_fee;buyer_account|5;2;1;a", want: "has no side"},
 	} {
 		if got, _ := amountsOf(c.lines, c.Options); !strings.Contains(got, c.want) {
@@ -43,17 +51,42 @@ func TestNoColumnIsTakenWhileAnotherIsOpen(t *testing.T) {
 
 func TestAZoneIsNeverAssumed(t *testing.T) {
 	for text, want := range map[string]string{
-		"time,price,qty\n2025-01-02 09:30,5,2":                       "[--time-zone ZONE]",
-		"time,price,qty\n2025-01-02T09:30Z,5,2\n20250102093000,5,2":  "line 3",
-		"Time (ET),price,qty\n2025-01-02 09:30,5,2":                  "[--time-zone ZONE]",
-		"Time(UTC+8),price,qty\n2025-01-02 09:30,5,2":                "2025-01-02T01:30:00Z",
-		"time,tz,price,qty\n2025-01-02 09:30,Asia/Tokyo,5,2":         "2025-01-02T00:30:00Z",
-		"day,clock,price,qty\n02/01/2025,09:30,5,2":                  "[--columns date=day]",
-		"time,price,qty\n1735810200,5,2\n2025-01-02 09:30+01:00,5,2": "2025-01-02T08:30:00Z",
+		"time,price,qty\n2025-01-02 09:30,5,2":                         "[--time-zone ZONE]",
+		"time,price,qty\n2025-01-02T09:30Z,5,2\n20250102093000,5,2":    "line 3",
+		"Time (ET),price,qty\n2025-01-02 09:30,5,2":                    "[--time-zone ZONE]",
+		"Time(UTC+8),price,qty\n2025-01-02 09:30,5,2":                  "2025-01-02T01:30:00Z",
+		"time,tz,price,qty\n2025-01-02 09:30,Asia/Tokyo,5,2":           "2025-01-02T00:30:00Z",
+		"time,price,qty\nWed May 16 2018 01:17:41 GMT+1000 (AEST),5,2": "2018-05-15T15:17:41Z",
+		"time,price,qty\n638712345670000000,5,2":                       "ticks of .NET",
+		"day,clock,price,qty\n02/01/2025,09:30,5,2":                    "[--columns date=day]",
+		"time,price,qty\n1735810200,5,2\n2025-01-02 09:30+01:00,5,2":   "2025-01-02T08:30:00Z",
 	} {
 		if got, err := rowsOf("x", strings.NewReader(text), Options{Instrument: "A"}); !strings.Contains(fmt.Sprint(got, err), want) {
 			t.Errorf("%q: %s, %v", text, got, err)
 		}
+	}
+}
+
+func TestJSONLosesNoFieldUnasked(t *testing.T) {
+	const row = `{"time":1700000000,"price":5,"qty":2`
+	text := strings.Repeat(row+"}\n", 50) + row + `,"taker_side":"sell","fees":[{"cost":0.10}]}`
+	if _, err := rowsOf("x", strings.NewReader(text), Options{Instrument: "A"}); !strings.Contains(fmt.Sprint(err), "[--columns side=taker_side --columns fields=fees+taker_side]") {
+		t.Error(err)
+	}
+	var last Trade
+	_, err := Read("x", strings.NewReader(text), Options{Instrument: "A", Columns: given("side=taker_side,fields=fees+taker_side")}, func(_ string, trade Trade, _ int) error {
+		last = trade
+		return nil
+	})
+	if _, _, _, fields := last.Details.Unpack(); err != nil || last.Side != record.Sell || fields.Get("fees") != `[{"cost":0.10}]` {
+		t.Errorf("%v, %v", last, err)
+	}
+}
+
+func TestAnUnknownFormOfTimeIsNoBadRow(t *testing.T) {
+	_, err := rowsOf("x", strings.NewReader("time,price,qty\n4Mar24-9h30,5,2\n4Mar24-9h31,5,2"), Options{Instrument: "A"})
+	if text := fmt.Sprint(err); !strings.HasSuffix(text, "[--time-format PATTERN]") {
+		t.Error(text)
 	}
 }
 

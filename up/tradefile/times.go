@@ -35,6 +35,7 @@ func (r *reader) time() (at int64) {
 	if r.Has(milliseconds) {
 		at += r.milliseconds(at)
 	}
+	r.hasReadTime = r.hasReadTime || at != 0
 	if at > r.now {
 		r.Fail(moment, "%.40q is in the future", text)
 	}
@@ -58,8 +59,8 @@ func isCompact(text string) bool {
 // failTime asks for the pattern unless a row has shown that the file's times can be read.
 func (r *reader) failTime(text string) {
 	const fault = "is neither a Unix time since 1990 nor written like 2025-01-31 09:30:00.25"
-	if r.found.Rows == 0 && r.Skip == nil && digits.MatchString(text) {
-		r.ask(moment, fault, fill("it has another form, such as '%d.%m.%Y %H:%M:%S.%f', or %H%M%S%3f for 93000250", "--time-format", "", "PATTERN"))
+	if !r.hasReadTime && r.Skip == nil && digits.MatchString(text) {
+		r.ask(moment, fault, fill("PATTERN is their form, such as '%d.%m.%Y %H:%M:%S.%f', or %H%M%S%3f for 93000250", "--time-format", "", "PATTERN"))
 		return
 	}
 	r.Fail(moment, "%.40q %s (--time-format reads other forms)", text, fault)
@@ -81,6 +82,9 @@ func (r *reader) unixTime() int64 {
 	if mantissa, _, isRounded := strings.Cut(text, "E+"); isRounded && len(mantissa) <= len("1.70955") {
 		r.Fail(moment, "a spreadsheet has rounded %.40q: use the original file", text)
 	}
+	if time.Unix(0, at).UTC().Year() == 1990 && n.Magnitude() == len("638712345670000000") {
+		r.Fail(moment, "%.40q looks like the ticks of .NET: save the times as Unix times, or written out", text)
+	}
 	unit := (n.Magnitude() - secondsDigits) / 3
 	if n.Decimals() > 9-3*unit {
 		r.Fail(moment, "%.40q is finer than a nanosecond", text)
@@ -91,10 +95,10 @@ func (r *reader) unixTime() int64 {
 
 var (
 	// The layouts of dates end with what precedes the time. Go takes a fraction after any seconds.
-	plainDates   = []string{"2006-1-2T", "2006-1-2 ", "2006-1-2D", "2006/1/2 ", "2006.1.2 ", "2006.1.2T", "2006.1.2D", "20060102T", "20060102-", "20060102 ", "2.1.2006 ", "2 Jan 2006 ", "2-Jan-2006 ", "Jan 2, 2006 "}
+	plainDates   = []string{"2006-1-2T", "2006-1-2 ", "2006-1-2D", "2006/1/2 ", "2006.1.2 ", "2006.1.2T", "2006.1.2D", "20060102T", "20060102-", "20060102 ", "2.1.2006 ", "2 Jan 2006 ", "2-Jan-2006 ", "Jan 2, 2006 ", "Mon Jan 2 2006 "}
 	orderedDates = map[string][]string{"dmy": {"2/1/2006 ", "2-1-2006 ", "2/1/06 "}, "mdy": {"1/2/2006 ", "1-2-2006 ", "1/2/06 "}}
 	clocks       = []string{"15:04:05", "15:04", "3:04:05 PM", "3:04 PM"}
-	zones        = []string{"", "Z07:00", "Z0700", "Z07", " Z07:00", " Z0700"}
+	zones        = []string{"", "Z07:00", "Z0700", "Z07", " Z07:00", " Z0700", " GMTZ0700"}
 
 	unorderedDate = regexp.MustCompile(`^\d\d?[-/]\d\d?[-/]\d\d`)
 )
@@ -117,6 +121,9 @@ func (r *reader) layoutOf(text string) string {
 }
 
 func (r *reader) writtenTime(text string) int64 {
+	if strings.Contains(text, " GMT") { // JavaScript adds the zone's name to its offset
+		text, _, _ = strings.Cut(text, " (")
+	}
 	text, abbreviation := cutAbbreviation(strings.Replace(text, " UTC", "Z", 1))
 	lacksDate := strings.IndexByte(text, ':') <= len("15")
 	if lacksDate {
@@ -136,11 +143,10 @@ func (r *reader) parse(text string) time.Time {
 	switch {
 	case err == nil:
 	case r.DateOrder == "" && unorderedDate.MatchString(text):
-		r.ask(moment, "can be two dates", give("the day is first", "--date-order", "dmy"), give("the month is first", "--date-order", "mdy"))
+		r.ask(moment, "has a date that can be read in two ways", give("the day is first", "--date-order", "dmy"), give("the month is first", "--date-order", "mdy"))
 		return anyDay
 	default:
 		r.failTime(text)
-		return anyDay
 	}
 	return at
 }
@@ -179,7 +185,7 @@ func (r *reader) day() string {
 
 // placed checks a time that was parsed, and puts it into the row's zone unless it has named its own.
 func (r *reader) placed(at time.Time, hasZone, lacksDate bool, abbreviation string) int64 {
-	if r.Err() != nil {
+	if r.Err() != nil || at.IsZero() && len(r.questions) > 0 {
 		return 0
 	}
 	if at.Year() < yearMin || at.Year() > 2200 {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/cli/table"
@@ -96,9 +97,9 @@ type reader struct {
 	packed    []byte     // room for its Details
 	rounded   int64
 
-	countsFromZero, hasDetails bool
-	sides                      map[string]int    // see sideWords
-	currencies                 map[string]string // of the prices, by instrument
+	countsFromZero, hasDetails, hasReadTime bool
+	sides                                   map[string]int    // see sideWords
+	currencies                              map[string]string // of the prices, by instrument
 
 	layout   string // of the last date
 	namedDay string // the date in the file's name, or ""
@@ -112,6 +113,7 @@ func Read(name string, from io.Reader, o Options, yield Yield) (Found, error) {
 	r := &reader{Options: o, found: Found{Name: name}, now: time.Now().UnixNano(), namedDay: dayIn(name), zones: map[string]*time.Location{"": nil}}
 	r.Instrument, r.sides, r.nights.last, r.currencies = PlainName(o.Instrument), sideWords(o.Sides), make(map[string]*time.Time), make(map[string]string)
 	kind := table.Any{Err: errInvalid, IsKnown: o.isKnown, IsVital: o.isPrice, Encoding: o.Encoding}
+	kind.Later = strings.FieldsFunc(o.Columns[roles[fields].name]+"+"+o.Columns[roles[ignore].name], func(c rune) bool { return c == '+' })
 	err := withTable(kind, from, &r.ending, func(head *table.Head) error {
 		if err := r.begin(head); err != nil {
 			return err
@@ -142,6 +144,7 @@ func (r *reader) begin(head *table.Head) error {
 	}
 	r.findZone()
 	c.describe(&r.found)
+	r.found.Ignored = append(r.found.Ignored, head.Unread...)
 	r.countsFromZero = c.countFromZero()
 	head.Select(Roles(), c.at, r.Mark)
 	return r.prepareDetails()
@@ -168,6 +171,9 @@ func (r *reader) readRows(yield Yield) error {
 			return err
 		}
 	}
+	if r.survey != nil && r.found.Rows == 0 && r.survey.isOnlyOfBadRows() {
+		return errors.New(r.survey.Questions[0].Text)
+	}
 	if r.survey != nil {
 		return r.proposal()
 	}
@@ -188,6 +194,9 @@ func (r *reader) readRow(yield Yield) error {
 	t := r.trade()
 	if r.Err() != nil {
 		return r.leaveOut()
+	}
+	if len(r.Strays()) > 0 {
+		r.askStrays()
 	}
 	for _, q := range r.questions {
 		r.note(q)

@@ -17,6 +17,7 @@ type Any struct {
 	Err      error                  // is wrapped by all errors
 	IsKnown  func(name string) bool // says which names a header is likely to have
 	IsVital  func(name string) bool // finds a field that each row of JSON has, and no envelope around rows
+	Later    []string               // fields of JSON that the first lines may lack
 	Encoding Encoding
 }
 
@@ -27,6 +28,8 @@ type Head struct {
 	Nests  bool       // a name like data.price is that of a nested field
 	// Float32s has the cells whose numbers are stored with only seven digits. The caller may set it.
 	Float32s []int
+	// Unread names the columns that have no cells, such as the lists of Parquet. The caller may set it.
+	Unread []string
 	// Spare is how many cells a row may have beyond the header's. The caller may set it.
 	Spare int
 
@@ -50,7 +53,7 @@ func (a Any) Open(r io.Reader) (*Head, error) {
 		err = ErrEmpty
 	case isDocument || isJSON(head):
 		h.Nests = true
-		h.Sample, err = t.beginJSON(a.IsVital)
+		h.Sample, err = t.beginJSON(a.IsVital, a.Later)
 	default:
 		err = t.beginAny(a.IsKnown)
 		for _, l := range t.feed.ahead {
@@ -149,6 +152,9 @@ func (h *Head) Select(columns []string, at []int, mark string) {
 
 // RepeatsHeader reports whether the row is the header again, as in files that were joined.
 func (t *Reader) RepeatsHeader() bool { return slices.Equal(t.row, t.header) }
+
+// Strays returns the fields of a row of JSON that are no columns, because the first lines lack them.
+func (t *Reader) Strays() []string { return t.feed.strays }
 
 // Row returns all cells of the row. They are valid until the next one.
 func (t *Reader) Row() []string { return t.row }

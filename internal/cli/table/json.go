@@ -112,7 +112,7 @@ type jsonRows struct {
 }
 
 // beginJSON makes a column of each field that the first lines have, and returns their rows.
-func (t *Reader) beginJSON(isVital func(string) bool) (sample [][]string, err error) {
+func (t *Reader) beginJSON(isVital func(string) bool, later []string) (sample [][]string, err error) {
 	j, names := &jsonRows{feed: &t.feed, isVital: isVital}, make(fields)
 	var first []fields
 	for _, l := range t.feed.ahead {
@@ -126,10 +126,15 @@ func (t *Reader) beginJSON(isVital func(string) bool) (sample [][]string, err er
 		return nil, cmp.Or(err, ErrEmpty)
 	}
 	j.header = slices.SortedFunc(maps.Keys(names), byName)
+	for _, name := range later {
+		if !allDigits(name) && !slices.ContainsFunc(j.header, func(known string) bool { return Key(known) == Key(name) }) {
+			j.header = append(j.header, name)
+		}
+	}
 	for _, row := range first {
 		sample = append(sample, j.cells(row))
 	}
-	t.header, t.least, t.most, t.read = j.header, len(names), len(names), j.next
+	t.header, t.least, t.most, t.read = j.header, len(j.header), len(j.header), j.next
 	return sample, nil
 }
 
@@ -144,11 +149,15 @@ func byName(a, b string) int {
 	return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a, b))
 }
 
+// cells uses the row up.
 func (j *jsonRows) cells(row fields) []string {
 	cells := make([]string, len(j.header))
 	for i, name := range j.header {
 		cells[i] = row[name]
+		delete(row, name)
 	}
+	maps.DeleteFunc(row, func(_, value string) bool { return value == "" })
+	j.feed.strays = slices.Sorted(maps.Keys(row))
 	return cells
 }
 
@@ -201,6 +210,9 @@ func (j *jsonRows) expand(row fields, prefix string, value any) (rows []fields) 
 	lists := make(map[string][]any)
 	row.add(prefix, value, lists)
 	if len(lists) == 0 || slices.ContainsFunc(slices.Collect(maps.Keys(row)), j.isVital) {
+		for name, list := range lists {
+			row[name] = asJSON(list)
+		}
 		return []fields{row}
 	}
 	for _, name := range slices.SortedFunc(maps.Keys(lists), byName) {
@@ -222,12 +234,19 @@ func (f fields) add(prefix string, container any, lists map[string][]any) {
 			lists[prefix+name] = array
 		case isObject, isArray && isArrayRow:
 			f.add(prefix+name+".", value, lists)
-		case value == nil:
+		case value == nil, isArray && len(array) == 0:
 			f[prefix+name] = ""
+		case isArray:
+			f[prefix+name] = asJSON(array)
 		default:
 			f[prefix+name] = fmt.Sprint(value)
 		}
 	}
+}
+
+func asJSON(list []any) string {
+	text, _ := json.Marshal(list) // it was decoded from JSON
+	return string(text)
 }
 
 // membersOf returns nil unless a value is an object or an array.

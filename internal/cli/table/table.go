@@ -261,7 +261,8 @@ type feed struct {
 	rowLine  int
 	rowBytes int
 	rowLines int
-	rowText  string // its last line, or "" if the row has no line of its own
+	strays   []string // see Reader.Strays
+	rowText  string   // its last line, or "" if the row has no line of its own
 }
 
 func (f *feed) Read(p []byte) (int, error) {

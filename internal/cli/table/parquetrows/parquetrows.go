@@ -18,7 +18,8 @@ const batchRows = 512
 // Reader gives the columns that are no lists or maps. A field of a struct is named like data.price.
 type Reader struct {
 	Names    []string
-	Float32s []int // the indexes of such columns
+	Lists    []string // the names of the others
+	Float32s []int    // the indexes of such columns
 
 	columns  []*column
 	rowsLeft int64      // that are not decoded yet
@@ -63,6 +64,7 @@ func (r *Reader) addColumns(group *parquet.Column, rowGroups []parquet.RowGroup)
 	for _, c := range group.Columns() {
 		switch {
 		case c.Repeated():
+			r.Lists = append(r.Lists, c.Path()[0])
 		case c.Leaf():
 			if c.Type().Kind() == parquet.Float {
 				r.Float32s = append(r.Float32s, len(r.Names))
