@@ -68,7 +68,7 @@ func TestAdviceLeadsToTheTruth(t *testing.T) {
 		"no instrument": {file: "TRADES.csv|time,price,qty|" + at + ",5,2", fill: []string{"NAME", "A"}, truth: one},
 		"pairs in a short field": {
 			file:  `x.jsonl|{"data":{"s":"AAUSD","ts":` + at + `,"price":5,"qty":2}}|{"data":{"s":"BBUSD","ts":` + at + `,"price":6,"qty":2}}`,
-			truth: "AAUSD 03-04 09:30:00 5 2, BBUSD 03-04 09:30:00 6 2",
+			picks: "instrument=data.s", truth: "AAUSD 03-04 09:30:00 5 2, BBUSD 03-04 09:30:00 6 2",
 		},
 		"short names in an envelope": {
 			file: `A.jsonl|{"ts":1709544609,"data":[{"T":` + at + `,"S":"Buy","px":5,"sz":2}]}`, picks: "time=data.T side=data.S", truth: one + " SIDE_BUY",

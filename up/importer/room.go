@@ -1,6 +1,10 @@
 package importer
 
-import "github.com/countinghouse/countinghouse/up"
+import (
+	"slices"
+
+	"github.com/countinghouse/countinghouse/up"
+)
 
 // An import takes room in the outbox and the node's log, which reuse their files, and for good in the journal, the tables and
 // the lake. These figures are about one and a half times the measured ones.
@@ -8,6 +12,7 @@ const (
 	reusedBytesMin, reusedBytesMax = 64 << 20, 256 << 20
 	reusedBytesOfARow              = 400
 	keptBytesOfARow                = 100
+	keptBytesOfDetails             = 600 // each fee is a record of its own
 	copiesOfAText                  = 6
 )
 
@@ -25,5 +30,9 @@ func (j *job) checkRoom() error {
 	if !j.extendsLocal {
 		return nil
 	}
-	return up.CheckRoom(j.dir, neededBytes(j.added+j.busted, j.sorter.meanTextBytes()))
+	needed := neededBytes(j.added+j.busted, j.sorter.meanTextBytes())
+	if slices.ContainsFunc(j.files, func(f *file) bool { return f.details != 0 }) {
+		needed += j.added * keptBytesOfDetails
+	}
+	return up.CheckRoom(j.dir, needed)
 }

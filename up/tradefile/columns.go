@@ -80,7 +80,8 @@ func keyOf(heading string) string { return table.Key(zoneInHeading.ReplaceAllStr
 
 // isKnown reports whether a heading is likely to be a role's.
 func (o *Options) isKnown(heading string) bool {
-	isVital := slices.ContainsFunc(roles[:quantity+1], func(r role) bool { return len(heading) > 1 && r.resembles(keyOf(heading)) })
+	isOneWord := len(heading) > 1 && !strings.ContainsAny(heading, ",;\t|") // and not several that another separator divides
+	isVital := isOneWord && slices.ContainsFunc(roles[:quantity+1], func(r role) bool { return r.resembles(keyOf(heading)) })
 	return isVital || slices.ContainsFunc(roles, func(r role) bool {
 		given := o.Columns[r.name]
 		isGiven := strings.Trim(given, "0123456789") != "" && table.Key(given) == table.Key(heading)

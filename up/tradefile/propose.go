@@ -137,6 +137,10 @@ func seemsSide(text string) bool {
 	return len(text) <= wordsBytesMax && sideForms[buys].MatchString(text) != sideForms[sells].MatchString(text) && !cancels.MatchString(text)
 }
 
+func resemblesAny(key string) bool {
+	return slices.ContainsFunc(roles, func(r role) bool { return r.resembles(key) })
+}
+
 // couldFill reports whether a column's heading and first values suit a role.
 func (r *reader) couldFill(role, cell int) bool {
 	c, key := r.columns, r.columns.keys[cell]
@@ -148,7 +152,8 @@ func (r *reader) couldFill(role, cell int) bool {
 		return hasOddTimes || c.mostly(cell, r.isTime) && !isAmount
 	case price, quantity:
 		resembles = resembles && (role == price || !strings.Contains(key, "price"))
-		isUnnamed := !isAmount && !c.mostly(cell, r.isTime) && !roles[date].resembles(key) && !roles[moment].resembles(key)
+		isOfOtherRole := resemblesAny(key)
+		isUnnamed := !isAmount && !isOfOtherRole && !c.mostly(cell, r.isTime)
 		isInDoubt := c.at[role] < 0 && (role == quantity || !slices.ContainsFunc(c.keys, roles[price].resembles)) // an amount may be money
 		return c.mostly(cell, r.isAmount) && (resembles || isUnnamed && isInDoubt)
 	case side:
@@ -170,14 +175,14 @@ func (r *reader) proposeRoles() {
 	r.beginSurvey()
 	s := r.survey
 	s.open = open
-	for role := range slices.Backward(roles[:suffix]) { // the later ones know their columns better
+	for i := range suffix {
+		role := (firstOfParties + i) % suffix // the parties first, because their headings say the most
 		isByQuestion := role == date || role >= side && role <= buyerIsMaker
 		isNamed := role == instrument && c.at[role] < 0 && r.hasInstrument()
 		if !c.isGiven(role) && !isByQuestion && !isNamed || role <= quantity && c.at[role] < 0 {
 			r.proposeRole(role)
 		}
 	}
-	slices.Reverse(s.Questions)
 }
 
 func (r *reader) proposeRole(role int) {
@@ -194,7 +199,7 @@ func (r *reader) proposeRole(role int) {
 	case len(cells) == 0, len(cells) == 1 && cells[0] == c.at[role]:
 		return
 	case len(cells) == 1 && !slices.Contains(s.asked, cells[0]) && !mayBeNone:
-		c.at[role], s.Flags = cells[0], append(c.flag(role, cells[0]), s.Flags...)
+		c.at[role], s.Flags = cells[0], append(s.Flags, c.flag(role, cells[0])...)
 		return
 	default:
 		for _, cell := range cells {
@@ -223,16 +228,20 @@ func (r *reader) dates() (answers []Answer) {
 	return []Answer{fill("all rows are of one day", "--date", "", "YYYY-MM-DD")}
 }
 
+func (r *reader) unknownSides(cell int) []string {
+	return slices.DeleteFunc(slices.Clone(r.survey.values[cell]), func(word string) bool {
+		_, isKnown := r.sides[strings.ToLower(word)]
+		return isKnown
+	})
+}
+
 // withSides adds the flag that names the words of a column, unless they are plain.
 func (r *reader) withSides(a Answer, cell int) Answer {
 	words, named := make([][]string, 3), 0
 	for place, given := range r.Sides {
 		words[place] = []string{given}
 	}
-	unknown := slices.DeleteFunc(slices.Clone(r.survey.values[cell]), func(word string) bool {
-		_, isKnown := r.sides[strings.ToLower(word)]
-		return isKnown
-	})
+	unknown := r.unknownSides(cell)
 	for _, word := range unknown {
 		if seemsSide(word) && !strings.ContainsAny(word, ",+") {
 			place := slices.IndexFunc(sideForms, func(form *regexp.Regexp) bool { return form.MatchString(word) })
@@ -346,6 +355,10 @@ func (r *reader) proposal() *Proposal {
 	if i := slices.IndexFunc(s.Questions, func(q Question) bool { return q.Answers[0].If == nameSides.If }); i >= 0 {
 		cell := max(c.at[side], c.at[makerSide])
 		s.Questions[i].Answers = []Answer{r.withSides(give("all rows are trades"), cell), c.onlyRows(cell)}
+		if len(r.Sides) == neither {
+			words := strings.Join(append(slices.Clone(r.Sides), strings.Join(r.unknownSides(cell), "+")), ",")
+			s.Questions[i].Answers = append(s.Questions[i].Answers, give("those words mean neither", "--sides", words))
+		}
 	}
 	r.askScale()
 	r.askSide()

@@ -16,6 +16,7 @@ func TestNoColumnIsTakenWhileAnotherIsOpen(t *testing.T) {
 		{lines: "Quantity;Price;PricePerUnit|40;220;5.5", want: "[--columns price=Price][--columns price=PricePerUnit]"},
 		{lines: "lastQty;lastPx;price|40;1701;1750", want: "[--columns price=lastPx][--columns price=price]", Options: Options{Columns: given("quantity=lastQty")}},
 		{lines: "price;qty;received|5;2;1700000000123", want: "[--columns time=time][--columns time=received]"},
+		{lines: "LAST;VOL|300;10", want: "--columns price=LAST --columns quantity=VOL"},
 		{lines: "price;amount|45000;0.01", want: "--columns quantity=amount"},
 		{lines: "Price;Stk;Amount|$50.00;10;($503.00)", want: "[--columns quantity=Stk][--columns quantity=Amount]"},
 		{lines: "Price;Amount;Total;Fee|50;10;500;1", want: "--columns quantity=Amount --columns ignore=Total+Fee"},
