@@ -254,9 +254,6 @@ func (w *window) commonColumns(ctx context.Context, r relation) ([]Column, error
 			return nil, err
 		}
 		for _, column := range own {
-			if slices.Contains(barParts, column.Name) {
-				continue
-			}
 			if indexOf(columns, column.Name) < 0 {
 				columns = append(columns, column)
 			}
@@ -312,6 +309,7 @@ func (w *window) columnsIn(ctx context.Context, r relation, c *cut) ([]Column, e
 	if err != nil {
 		return nil, err
 	}
+	columns = slices.DeleteFunc(columns, func(c Column) bool { return slices.Contains(barParts, c.Name) })
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if len(e.described) >= describedMax {

@@ -71,6 +71,9 @@ func (r *reader) details(takerSide record.Side) Details {
 	var parties [4][partyRoles]string
 	for i := range parties {
 		first := firstOfParties + i*partyRoles
+		if slices.Max(r.columns.at[first:first+partyRoles]) < 0 {
+			continue
+		}
 		for _, role := range [...]int{account, order} {
 			parties[i][role] = r.idIn(first + role)
 			r.keepRow(first + role)
