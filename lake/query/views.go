@@ -30,6 +30,9 @@ func (c *cut) names() []string {
 func (w *window) finder(cuts ...*cut) finder {
 	return func(name string) *definition {
 		for _, c := range cuts {
+			if c.mayContinue() && name == c.of.prefix+repeatedMacro {
+				return c.repeated(cuts)
+			}
 			if d := w.definitionIn(c, name); d != nil {
 				return d
 			}
@@ -122,6 +125,9 @@ func (c *cut) rowsInPlace(t *tables.Table, columns []Column, p placed) string {
 		counts = fmt.Sprint("global_seq <= ", c.complete)
 	case overlaps:
 		counts = fmt.Sprintf("(%s) = (global_seq <= %d)", isOfLake, c.complete)
+	}
+	if c.hidesImport {
+		counts += fmt.Sprint(" AND global_seq <= ", c.through)
 	}
 	return fmt.Sprintf("SELECT %s FROM %s WHERE %s", nameList(namesOf(columns)), c.readParquet(t, columns, paths, p.lake), counts)
 }

@@ -31,9 +31,16 @@ type market struct {
 	waiting, open []*series // those that begin after the present instant, by their first times, and those that cover it
 
 	from, to         int64   // the window: the times of the stored trades that matter
-	mayBeShifted     bool    // a file in it names no zone
+	lacksZone        bool    // a file names none
 	leaving, staying []owner // the imports in it, if some are taken back
 	bustedDigits     int     // the most before the point of a price that is taken back
+
+	lowID, highID uint64 // of the ids that are numbers
+	idsOnlyRise   bool   // each id that was read is a number above all before it
+	isOfNoDump    bool   // a public dump is another venue's, has each trade once, and may begin its ids anew each day
+	// The nearby imports, for checkZone: by their first time modulo zoneStep, and by when their last trade would come.
+	byFirst       map[int64][]owner
+	byShiftedLast map[int64]owner
 
 	priceDecimals, quantityDecimals uint8
 	quantityDigits                  int // before the point
@@ -41,6 +48,10 @@ type market struct {
 	storedTick, storedLot decimal.Decimal // zero if the store has none
 	tick, lot             decimal.Decimal
 	finestTick            decimal.Decimal // replaces the stored tick if a price needs it
+
+	continuedBy string // the engine's cluster that has the market too, or ""
+	base, quote string // its assets there
+	engineLot   decimal.Decimal
 
 	added           int64
 	quantity, value sum // of the new trades
@@ -88,6 +99,14 @@ func (m *market) note(t tradefile.Trade) {
 	}
 }
 
+func (m *market) noteID(id string) {
+	n := numberOf(id)
+	m.idsOnlyRise = m.idsOnlyRise && (id == "" || n > m.highID)
+	if n != 0 {
+		m.lowID, m.highID = min(cmp.Or(m.lowID, n), n), max(m.highID, n)
+	}
+}
+
 // wholeDigits returns the number of digits before the point.
 func wholeDigits(d decimal.Decimal) int {
 	digits := 0
@@ -112,7 +131,7 @@ func (m *market) usualLot() decimal.Decimal {
 
 // chooseTerms takes the values of the flags, which may be zero.
 func (m *market) chooseTerms(tick, lot decimal.Decimal) error {
-	m.lot = cmp.Or(m.storedLot, lot, m.usualLot())
+	m.lot = cmp.Or(m.storedLot, lot, m.engineLot, m.usualLot())
 	if lot.Units != 0 && lot != m.lot {
 		return fmt.Errorf("--lot %s: %s is stored with the lot %s, which cannot change", lot, m.name, m.lot)
 	}

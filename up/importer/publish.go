@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -16,13 +17,20 @@ import (
 	"github.com/countinghouse/countinghouse/feed"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/record"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 	"github.com/countinghouse/countinghouse/up"
+	"github.com/countinghouse/countinghouse/up/tradefile"
+	"github.com/countinghouse/countinghouse/writer/engine"
 )
 
 const (
 	// requestTrades is the most trades of one request. Each is a transaction.
 	requestTrades = 1 << 13
+	// requestListings is the most listings with fields that a writer takes at once.
+	requestListings = 1 << 10
+	// Each detailsBytes of accounts, orders, fees and fields count as one more.
+	detailsBytes = 64
 	// A call gets callWait for each attempt, and is repeated for outageWait.
 	callWait, outageWait = 20 * time.Second, time.Minute
 )
@@ -50,18 +58,24 @@ func (j *job) lastSequence(ctx context.Context, to *store) (uint64, error) {
 }
 
 func (j *job) listMarkets(ctx context.Context, to *store) error {
-	req := &pb.ListRequest{Engine: j.engine}
+	var all []*pb.Listing
 	for _, m := range j.marketsOfFiles() {
-		req.Listings = append(req.Listings, &pb.Listing{Instrument: m.name, Tick: m.tick.String(), Lot: m.lot.String(), Base: j.base, Quote: j.quote})
+		l := &pb.Listing{Instrument: m.name, Tick: m.tick.String(), Lot: m.lot.String(), Base: cmp.Or(j.base, m.base), Quote: cmp.Or(j.quote, m.quote)}
+		if j.isOwn(m) {
+			l.Fields = engine.OwnVenue()
+		}
+		all = append(all, l)
 	}
-	if len(req.Listings) == 0 {
-		return nil
+	for some := range slices.Chunk(all, requestListings) {
+		_, err := call(ctx, to.List, &pb.ListRequest{Engine: j.engine, Listings: some})
+		if code := status.Code(err); code == codes.InvalidArgument || code == codes.AlreadyExists {
+			return j.refusal(ctx, errors.New(status.Convert(err).Message()))
+		}
+		if err != nil {
+			return err
+		}
 	}
-	_, err := call(ctx, to.List, req)
-	if code := status.Code(err); code == codes.InvalidArgument || code == codes.AlreadyExists { // it takes all listings or none
-		return j.refusal(ctx, errors.New(status.Convert(err).Message()))
-	}
-	return err
+	return nil
 }
 
 // publish stores a run; see ledger.go.
@@ -74,7 +88,7 @@ func (j *job) publish(ctx context.Context, to *store, after uint64) error {
 		return errOvertaken
 	}
 	if err != nil && !up.HasGivenWay(ctx) {
-		j.print.Note("A part may be stored. The same command does the rest.")
+		j.print.Note("The import has not ended, so SQL shows none of it. The same command does the rest.")
 	}
 	return err
 }
@@ -88,12 +102,15 @@ type publisher struct {
 	events   int // in next
 	sending  errgroup.Group
 	done     int64 // trades and busts
+	// undoesDetails means that a stored trade may have more than was read of it.
+	undoesDetails bool
 }
 
 func (p *publisher) publishRun(ctx context.Context) error {
 	begins := &beginning{At: time.Now()}
 	for _, e := range p.undone {
 		begins.Undoes = append(begins.Undoes, e.number)
+		p.undoesDetails = p.undoesDetails || e.Details != 0
 	}
 	notes := []note{{Begins: begins}}
 	for _, e := range p.entries {
@@ -131,7 +148,7 @@ func (p *publisher) addInstant(ctx context.Context, in *instant) error {
 	isStoredAs := func(stored, r row) bool {
 		return stored.Trade == r.Trade && stored.origin == p.series[r.series].storedOrigin(r)
 	}
-	if slices.EqualFunc(in.busts, added, isStoredAs) { // a corrected file changes few instants
+	if !p.undoesDetails && slices.EqualFunc(in.busts, added, isStoredAs) { // a corrected file changes few instants
 		return nil
 	}
 	for _, r := range in.busts {
@@ -143,15 +160,49 @@ func (p *publisher) addInstant(ctx context.Context, in *instant) error {
 	}
 	for _, r := range added {
 		trade, data := in.market.tradeOf(r), p.series[r.series].storedOrigin(r).data()
-		trade.TradeId = numberOf(r.ID)
-		if trade.TradeId == 0 {
-			trade.TradeText = r.ID
+		trade.TradeId, trade.TradeText = idOf(r.ID)
+		event := &pb.Event{Instrument: in.market.name, Data: data, Body: &pb.Event_Trade{Trade: trade}}
+		if r.Details != "" {
+			addDetails(event, r.Details)
+			p.events += len(r.Details) / detailsBytes
 		}
-		if err := p.add(ctx, r.Time, &pb.Event{Instrument: in.market.name, Data: data, Body: &pb.Event_Trade{Trade: trade}}); err != nil {
+		if err := p.add(ctx, r.Time, event); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// idOf returns the number that an id spells, or else its text.
+func idOf(id string) (uint64, string) {
+	if n := numberOf(id); n != 0 {
+		return n, ""
+	}
+	return 0, id
+}
+
+func addDetails(e *pb.Event, d tradefile.Details) {
+	t := e.GetTrade()
+	maker, taker, areBuyerAndSeller, fields := d.Unpack()
+	t.MakerAccount, t.MakerAccountText = idOf(maker.Account)
+	t.TakerAccount, t.TakerAccountText = idOf(taker.Account)
+	t.MakerOrderId, t.MakerOrderText = idOf(maker.Order)
+	t.TakerOrderId, t.TakerOrderText = idOf(taker.Order)
+	t.MakerFee, t.MakerFeeAsset = feeOf(maker)
+	t.TakerFee, t.TakerFeeAsset = feeOf(taker)
+	t.NoTaker = areBuyerAndSeller
+	t.TakerSideUnknown = t.TakerSide == 0 && !areBuyerAndSeller && maker.Account != "" && taker.Account != ""
+	if fields != "" {
+		e.Fields = maps.Collect(fields.All())
+	}
+}
+
+// feeOf keeps a fee without an asset exact too. Readers show no asset for record.NoCurrency.
+func feeOf(p tradefile.Party) (amount, asset string) {
+	if p.Fee == "" {
+		return "", ""
+	}
+	return p.Fee, cmp.Or(p.FeeAsset, record.NoCurrency)
 }
 
 // tradeOf returns what a trade and its bust have in common.

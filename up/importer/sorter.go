@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"os"
 	"slices"
 
@@ -18,6 +17,8 @@ import (
 const (
 	// runRows is how many rows are sorted in memory.
 	runRows = 1 << 17
+	// runDetailsBytes ends a run of rows with many fields sooner.
+	runDetailsBytes = 32 << 20
 	// mergeBytes is shared by the buffers of all runs.
 	mergeBytes = 4 << 20
 )
@@ -35,19 +36,23 @@ type row struct {
 // The series of the trades that are stored already, and of their busts.
 const inStore, bustInStore = -1, -2
 
+func (r *row) isOfEngine() bool { return r.series == inStore && r.line == inEngine }
+
 // byInstant puts the rows of one instrument and one time together.
-func byInstant(a, b row) int {
+func byInstant(a, b *row) int {
 	if a.Time != b.Time {
 		return cmp.Compare(a.Time, b.Time)
 	}
 	return cmp.Compare(a.market, b.market)
 }
 
-// sorter sorts any number of rows by instant. It keeps sorted runs in a temporary file.
+// sorter sorts any number of rows. It keeps sorted runs in a temporary file.
 type sorter struct {
 	dir     string
+	compare func(a, b *row) int
 	rowsMax int   // of a run
 	rows    []row // the next run
+	details int   // its bytes of Details
 	file    *os.File
 	runs    []*io.SectionReader
 	size    int64 // of the file
@@ -55,8 +60,8 @@ type sorter struct {
 }
 
 func (s *sorter) add(r row) error {
-	s.rows = append(s.rows, r)
-	if len(s.rows) < s.rowsMax {
+	s.rows, s.details = append(s.rows, r), s.details+len(r.Details)
+	if len(s.rows) < s.rowsMax && s.details < runDetailsBytes {
 		return nil
 	}
 	return s.spill()
@@ -71,16 +76,20 @@ func (s *sorter) spill() (err error) {
 			return err
 		}
 	}
-	slices.SortFunc(s.rows, byInstant)
+	sorted := make([]*row, len(s.rows)) // rows are too large to move
+	for i := range sorted {
+		sorted[i] = &s.rows[i]
+	}
+	slices.SortFunc(sorted, s.compare)
 	out := bufio.NewWriterSize(s.file, 64<<10)
 	begin := s.size
-	for _, r := range s.rows {
+	for _, r := range sorted {
 		n, _ := out.Write(r.appendTo(out.AvailableBuffer())) // Flush returns the error
 		s.size += int64(n)
 	}
 	s.runs = append(s.runs, io.NewSectionReader(s.file, begin, s.size-begin))
 	s.count += int64(len(s.rows))
-	s.rows = s.rows[:0]
+	s.rows, s.details = s.rows[:0], 0
 	return out.Flush()
 }
 
@@ -92,32 +101,32 @@ func (s *sorter) each(yield func(row) error) error {
 	var open cursors
 	for _, run := range s.runs {
 		from := bufio.NewReaderSize(io.NewSectionReader(run, 0, run.Size()), min(int(run.Size()), mergeBytes/len(s.runs)))
-		if err := open.advance(&cursor{from: from}); err != nil {
+		if err := open.advance(&cursor{from: from}, s.compare); err != nil {
 			return err
 		}
 	}
 	for len(open) > 0 {
 		c := open[len(open)-1]
 		open = open[:len(open)-1]
-		if err := cmp.Or(yield(c.row), open.advance(c)); err != nil {
+		if err := cmp.Or(yield(c.row), open.advance(c, s.compare)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// meanIDBytes is valid after each, and rounds down.
-func (s *sorter) meanIDBytes() int64 { return max(s.size/max(s.count, 1)-headBytes, 0) }
+// meanTextBytes is valid after each, and rounds down.
+func (s *sorter) meanTextBytes() int64 { return max(s.size/max(s.count, 1)-headBytes, 0) }
 
 func (s *sorter) close() {
 	if s.file != nil {
 		s.file.Close()
 	}
-	s.file, s.rows = nil, nil
+	s.file, s.rows, s.runs = nil, nil, nil
 }
 
-// headBytes precede a row's id in the file. The last of them is the id's length.
-const headBytes = 57
+// headBytes precede a row's id and its details in the file. The last three are their lengths.
+const headBytes = 59
 
 var order = binary.LittleEndian
 
@@ -129,28 +138,33 @@ func (r *row) appendTo(b []byte) []byte {
 	b = order.AppendUint32(b, uint32(r.series))
 	b = order.AppendUint32(b, r.nth)
 	b = append(b, r.Price.Scale, r.Quantity.Scale, byte(r.Side), r.edges, byte(len(r.ID)))
-	return append(b, r.ID...)
+	b = order.AppendUint16(b, uint16(len(r.Details)))
+	return append(append(b, r.ID...), r.Details...)
 }
 
 // cursor reads a run.
 type cursor struct {
 	row
-	from *bufio.Reader
-	room [headBytes + math.MaxUint8]byte
+	from  *bufio.Reader
+	head  [headBytes]byte
+	texts []byte
 }
 
 func (c *cursor) next() error {
-	b := c.room[:headBytes]
+	b := c.head[:]
 	_, headErr := io.ReadFull(c.from, b)
-	id := c.room[headBytes:][:b[headBytes-1]]
-	_, idErr := io.ReadFull(c.from, id)
-	if err := cmp.Or(headErr, idErr); err != nil {
+	length := int(b[56]) + int(order.Uint16(b[57:]))
+	c.texts = slices.Grow(c.texts[:0], length)[:length]
+	_, textsErr := io.ReadFull(c.from, c.texts)
+	if err := cmp.Or(headErr, textsErr); err != nil {
 		return fmt.Errorf("read the sorted rows: %w", err)
 	}
 	number := func(i int) int64 { return int64(order.Uint64(b[8*i:])) }
 	c.Time, c.Price.Units, c.Quantity.Units, c.line = number(0), number(1), number(2), number(3)
 	c.market, c.series, c.nth = int32(order.Uint32(b[40:])), int32(order.Uint32(b[44:])), order.Uint32(b[48:])
-	c.Price.Scale, c.Quantity.Scale, c.Side, c.ID = b[52], b[53], record.Side(b[54]), string(id)
+	c.Price.Scale, c.Quantity.Scale, c.Side = b[52], b[53], record.Side(b[54])
+	texts := string(c.texts)
+	c.ID, c.Details = texts[:b[56]], tradefile.Details(texts[b[56]:])
 	c.origin = origin{uint64(number(4)), b[55]}
 	return nil
 }
@@ -159,12 +173,12 @@ func (c *cursor) next() error {
 type cursors []*cursor
 
 // advance moves a cursor to its next row and inserts it, unless its run has ended.
-func (all *cursors) advance(c *cursor) error {
+func (all *cursors) advance(c *cursor, compare func(a, b *row) int) error {
 	if _, err := c.from.Peek(1); errors.Is(err, io.EOF) {
 		return nil
 	}
 	err := c.next()
-	at, _ := slices.BinarySearchFunc(*all, c, func(a, b *cursor) int { return byInstant(b.row, a.row) })
+	at, _ := slices.BinarySearchFunc(*all, c, func(a, b *cursor) int { return compare(&b.row, &a.row) })
 	*all = slices.Insert(*all, at, c)
 	return err
 }

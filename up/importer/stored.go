@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -85,41 +84,39 @@ func (j *job) readTrades(ctx context.Context, from *store) error {
 		}
 	}
 	r, runs := &tradeReader{job: j}, j.neededRuns()
-	if len(j.namedByFile) > 0 && len(names) < len(j.markets) { // the ledger does not know whether those have a renamed file
-		r.unlisted = those(j.ledger.entries, func(e *entry) bool { return e.run.isUnlisted && e.stands() && !slices.Contains(j.undone, e) })
-	}
-	if len(runs) == 0 || len(names)+len(r.unlisted) == 0 {
+	if len(runs) == 0 || len(names) == 0 {
 		return nil
-	}
-	if len(names) > filterNamesMax || len(r.unlisted) > 0 {
-		names = nil
 	}
 	s := &search{
 		after: runs[0].after, through: runs[len(runs)-1].through, takeRow: r.takeRow, takeEvent: r.takeEvent,
 		query:  func(within string) string { return fmt.Sprintf(tradesQuery, within, condition(names, first, last)) },
-		filter: &feedpb.FollowRequest{Types: []string{"trade", "bust"}, Instruments: names},
+		filter: &feedpb.FollowRequest{Types: []string{"trade", "bust"}},
+	}
+	if len(names) <= filterNamesMax {
+		s.filter.Instruments = names
 	}
 	return s.run(ctx, from)
 }
 
-// condition selects a span of time in SQL, and some instruments unless there are none.
+// condition selects a span of time in SQL, and some instruments unless there are too many.
 func condition(instruments []string, first, last int64) string {
 	const microsecond = 1000 // SQL's times are no finer
 	text := fmt.Sprintf("time BETWEEN '%s' AND '%s'", timeText(first-microsecond), timeText(last+microsecond))
-	if len(instruments) == 0 {
+	if len(instruments) > filterNamesMax {
 		return text
 	}
 	var quoted []string
 	for _, name := range instruments {
-		quoted = append(quoted, "'"+strings.ReplaceAll(name, "'", "''")+"'")
+		quoted = append(quoted, sqlText(name))
 	}
 	return text + " AND instrument IN (" + strings.Join(quoted, ", ") + ")"
 }
 
+func sqlText(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
+
 type tradeReader struct {
 	*job
-	unlisted []*entry // whose trades of other instruments matter
-	count    int64
+	count int64
 }
 
 var sides = map[string]record.Side{"buy": record.Buy, "sell": record.Sell}
@@ -129,6 +126,9 @@ func (t *tradeReader) takeRow(cells []string) error {
 	r.Time, r.Side, r.ID = int64(numberOf(cells[3])), sides[cells[6]], strings.Clone(cells[7])
 	if cells[1] == "bust" {
 		r.series = bustInStore
+	}
+	if cells[1] == "engine" {
+		r.line = inEngine
 	}
 	return t.take(r, cells[2], cells[4], cells[5])
 }
@@ -156,9 +156,7 @@ func (t *tradeReader) take(r row, instrument, price, quantity string) error {
 		t.print.Progress("read %s stored trades", output.Count(t.count))
 	}
 	m := t.named[instrument]
-	isInWindow := m != nil && m.from <= r.Time && r.Time <= m.to
-	isUnlisted := slices.ContainsFunc(t.unlisted, func(e *entry) bool { return owner{entry: e}.has(r) == yes })
-	if !isInWindow && !isUnlisted {
+	if m == nil || r.Time < m.from || r.Time > m.to {
 		return nil
 	}
 	var priceErr, quantityErr error
@@ -167,16 +165,8 @@ func (t *tradeReader) take(r row, instrument, price, quantity string) error {
 	if err := cmp.Or(priceErr, quantityErr); err != nil {
 		return fmt.Errorf("a stored trade of %s: %w", instrument, err)
 	}
-	if isUnlisted {
-		t.noteOtherName(instrument, digestOf(r.Trade))
-	}
-	if !isInWindow {
-		return nil
-	}
 	r.market = m.index
-	if r.edges != 0 {
-		t.twins.watch(r)
-	}
+	m.noteID(r.ID)
 	return t.sorter.add(r)
 }
 

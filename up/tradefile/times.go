@@ -35,6 +35,7 @@ func (r *reader) time() (at int64) {
 	if r.Has(milliseconds) {
 		at += r.milliseconds(at)
 	}
+	r.hasReadTime = r.hasReadTime || at != 0
 	if at > r.now {
 		r.Fail(moment, "%.40q is in the future", text)
 	}
@@ -44,7 +45,7 @@ func (r *reader) time() (at int64) {
 func (r *reader) milliseconds(at int64) int64 {
 	n, err := strconv.ParseUint(r.Text(milliseconds), 10, 16)
 	if err != nil || n > 999 || at%int64(time.Second) != 0 {
-		r.ask(milliseconds, "%.40q is no number of milliseconds to add to a whole second: give --columns milliseconds=", r.Text(milliseconds))
+		r.Fail(milliseconds, "%.40q is no number of milliseconds to add to a whole second", r.Text(milliseconds))
 	}
 	return int64(n) * int64(time.Millisecond)
 }
@@ -55,13 +56,14 @@ func isCompact(text string) bool {
 	return hasLength && "19" <= text && text < "21" && strings.Trim(text, "0123456789") == ""
 }
 
-// failTime counts a misfit unless a row has shown that the file's times can be read.
+// failTime asks for the pattern unless a row has shown that the file's times can be read.
 func (r *reader) failTime(text string) {
-	if r.found.Rows == 0 && r.Err() == nil && digits.MatchString(text) {
-		r.misfits++
+	const fault = "is neither a Unix time since 1990 nor written like 2025-01-31 09:30:00.25"
+	if !r.hasReadTime && r.Skip == nil && digits.MatchString(text) {
+		r.ask(moment, fault, fill("PATTERN is their form, such as '%d.%m.%Y %H:%M:%S.%f', or %H%M%S%3f for 93000250", "--time-format", "", "PATTERN"))
+		return
 	}
-	r.Fail(moment, "%.40q is neither a Unix time since 1990 nor a date with a time, like 2025-01-31 09:30:00.25. "+
-		"For another form, give --time-format PATTERN, written like '%%d.%%m.%%Y %%H:%%M:%%S.%%f', or %%H%%M%%S%%3f for 93000250", text)
+	r.Fail(moment, "%.40q %s (--time-format reads other forms)", text, fault)
 }
 
 func (r *reader) unixTime() int64 {
@@ -69,6 +71,7 @@ func (r *reader) unixTime() int64 {
 	isNumeric := text != "" && text[0] >= '0' && text[0] <= '9' && strings.Trim(text, "0123456789.,eE+'’ \u00a0\u202f") == ""
 	if !isNumeric {
 		r.failTime(text)
+		return 0
 	}
 	n := r.Number(moment)
 	at, isTime := n.UnixNano()
@@ -78,6 +81,9 @@ func (r *reader) unixTime() int64 {
 	}
 	if mantissa, _, isRounded := strings.Cut(text, "E+"); isRounded && len(mantissa) <= len("1.70955") {
 		r.Fail(moment, "a spreadsheet has rounded %.40q: use the original file", text)
+	}
+	if time.Unix(0, at).UTC().Year() == 1990 && n.Magnitude() == len("638712345670000000") {
+		r.Fail(moment, "%.40q looks like the ticks of .NET: save the times as Unix times, or written out", text)
 	}
 	unit := (n.Magnitude() - secondsDigits) / 3
 	if n.Decimals() > 9-3*unit {
@@ -89,13 +95,12 @@ func (r *reader) unixTime() int64 {
 
 var (
 	// The layouts of dates end with what precedes the time. Go takes a fraction after any seconds.
-	plainDates   = []string{"2006-1-2T", "2006-1-2 ", "2006-1-2D", "2006/1/2 ", "2006.1.2 ", "2006.1.2T", "2006.1.2D", "20060102T", "20060102-", "20060102 ", "2.1.2006 ", "2 Jan 2006 ", "2-Jan-2006 ", "Jan 2, 2006 "}
+	plainDates   = []string{"2006-1-2T", "2006-1-2 ", "2006-1-2D", "2006/1/2 ", "2006.1.2 ", "2006.1.2T", "2006.1.2D", "20060102T", "20060102-", "20060102 ", "2.1.2006 ", "2 Jan 2006 ", "2-Jan-2006 ", "Jan 2, 2006 ", "Mon Jan 2 2006 "}
 	orderedDates = map[string][]string{"dmy": {"2/1/2006 ", "2-1-2006 ", "2/1/06 "}, "mdy": {"1/2/2006 ", "1-2-2006 ", "1/2/06 "}}
 	clocks       = []string{"15:04:05", "15:04", "3:04:05 PM", "3:04 PM"}
-	zones        = []string{"", "Z07:00", "Z0700", "Z07", " Z07:00", " Z0700"}
+	zones        = []string{"", "Z07:00", "Z0700", "Z07", " Z07:00", " Z0700", " GMTZ0700"}
 
 	unorderedDate = regexp.MustCompile(`^\d\d?[-/]\d\d?[-/]\d\d`)
-	timeOfDay     = regexp.MustCompile(`(^|,)\d\d?:\d\d`) // as a cell of a row
 )
 
 // layoutOf returns "" if no layout fits.
@@ -116,6 +121,9 @@ func (r *reader) layoutOf(text string) string {
 }
 
 func (r *reader) writtenTime(text string) int64 {
+	if strings.Contains(text, " GMT") { // JavaScript adds the zone's name to its offset
+		text, _, _ = strings.Cut(text, " (")
+	}
 	text, abbreviation := cutAbbreviation(strings.Replace(text, " UTC", "Z", 1))
 	lacksDate := strings.IndexByte(text, ':') <= len("15")
 	if lacksDate {
@@ -135,7 +143,7 @@ func (r *reader) parse(text string) time.Time {
 	switch {
 	case err == nil:
 	case r.DateOrder == "" && unorderedDate.MatchString(text):
-		r.ask(moment, "%.40q: if the day is first, give --date-order dmy. If the month is, give --date-order mdy", text)
+		r.ask(moment, "has a date that can be read in two ways", give("the day is first", "--date-order", "dmy"), give("the month is first", "--date-order", "mdy"))
 		return anyDay
 	default:
 		r.failTime(text)
@@ -153,7 +161,6 @@ func (r *reader) patternTime(text string) int64 {
 		at, fits = p.parse(r.Text(date)+" "+text, "")
 	}
 	if !fits {
-		r.misfits++
 		r.Fail(moment, "%.40q does not fit the --time-format %s", text, p.text)
 	}
 	return r.placed(at, p.hasZone, !p.hasDate, "")
@@ -166,12 +173,10 @@ func (r *reader) day() string {
 		return r.Text(date)
 	case r.Date == DateInName && r.namedDay != "":
 		return r.namedDay
-	case r.Date == "" && r.namedDay != "":
-		r.ask(moment, "%.40q has no date. To take %s from the file's name, give --date %s", r.Text(moment), r.namedDay, DateInName)
 	case r.Date == "" || r.Date == DateInName:
-		r.ask(moment, "%.40q has no date, nor has the file's name: give --date YYYY-MM-DD, or --columns date=HEADING", r.Text(moment))
+		r.ask(moment, "has no date", r.dates()...)
 	case r.namedDay != "" && r.namedDay != r.Date:
-		r.ask(moment, "--date says %s, and the file's name %s: rename the file, or give --date %s", r.Date, r.namedDay, DateInName)
+		r.ask(moment, "has one date by --date, and another by the file's name", give("the name is right", "--date", DateInName))
 	default:
 		return r.Date
 	}
@@ -180,7 +185,7 @@ func (r *reader) day() string {
 
 // placed checks a time that was parsed, and puts it into the row's zone unless it has named its own.
 func (r *reader) placed(at time.Time, hasZone, lacksDate bool, abbreviation string) int64 {
-	if r.Err() != nil {
+	if r.Err() != nil || at.IsZero() && len(r.questions) > 0 {
 		return 0
 	}
 	if at.Year() < yearMin || at.Year() > 2200 {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -18,6 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/lab/testkit/wait"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+	"github.com/countinghouse/countinghouse/writer/engine"
 )
 
 const anyPort = "127.0.0.1:0"
@@ -29,6 +31,9 @@ type importRig struct {
 }
 
 func (r importRig) command(program string, args ...string) *exec.Cmd {
+	if args[0] == "import" && !slices.Contains(args, "--instrument") {
+		args = append(args, "--instrument", "BTC-GBP")
+	}
 	cmd := exec.CommandContext(r.Context(), filepath.Join(r.bin, program), args...)
 	cmd.Stderr, cmd.Cancel = os.Stderr, func() error { return cmd.Process.Signal(syscall.SIGINT) }
 	return cmd
@@ -47,7 +52,7 @@ func (r importRig) serve(args ...string) (ready struct{ GRPC, HTTP, Shards, SQL 
 // trades returns the first rows of a file that grows.
 func (r importRig) trades(rows int) string {
 	lines := []string{
-		"time,price,amount,side,id",
+		"time (UTC),price,quantity,taker_side,id",
 		"2016-05-25 12:00:00.000000001,320.5,0.1,,",
 		"2016-05-25 13:00:00,318,0.25,buy,=a",
 		"2021-05-25 13:00:00,27000,1,sell,7",
@@ -73,10 +78,13 @@ func (r importRig) besideAnEngine() {
 	first, dir := r.TempDir(), r.TempDir()
 	r.load(3, 3, "--dir", first)
 	up := r.serve("up", "--dir", dir, "--instrument", "A=1", "--pg-listen", anyPort)
-	answer, err := http.Post("http://"+up.HTTP+"/v1/publish", "application/json", strings.NewReader(`{"durable": true, "transactions": [
-		{"sequence": 1, "time": "2025-01-02T12:00:00Z", "events": [{"instrument": "A", "trade": {"tradeId": 1, "price": "1", "volume": 1}}]}]}`))
-	check(r.T, err)
-	check(r.T, answer.Body.Close())
+	publish := func(id int, at string) { // its price is its id
+		answer, err := http.Post("http://"+up.HTTP+"/v1/publish", "application/json", strings.NewReader(fmt.Sprintf(`{"durable": true, "transactions": [
+			{"sequence": %d, "time": "2025-01-02T%sZ", "events": [{"instrument": "A", "trade": {"tradeId": %[1]d, "price": "%[1]d", "volume": 1}}]}]}`, id, at)))
+		check(r.T, err)
+		check(r.T, answer.Body.Close())
+	}
+	publish(1, "12:00:00.0004")
 	sql := connectSQL(r.T, up.SQL)
 	expectSum := func(want string) {
 		r.Helper()
@@ -100,8 +108,26 @@ func (r importRig) besideAnEngine() {
 	if got := *sql.table("select sum(volume)::text from trades where cluster = 'history'").Rows[0][0]; got != "135000001" {
 		r.Errorf("%s lots stand after two imports were taken back, and the first of them was repeated", got)
 	}
+
+	// The engine has the trade 1 before the import, and gets the trade 2 after it.
+	own := filepath.Join(r.TempDir(), "own.csv")
+	check(r.T, os.WriteFile(own, []byte("id,time (UTC),price,qty,buyer_account\n9,2025-01-02 09:00,9,2,al\n1,2025-01-02 12:00,1,1,al\n2,2025-01-02 13:00,2,1,bo\n"), 0o600))
+	check(r.T, r.command("countinghouse", "import", "--dir", dir, "--instrument", "A", own).Run())
+	publish(2, "13:00:00.25")
+	const day = `select string_agg(concat_ws(' ', cluster, open::int, close::int, trades, volume::int, vwap, (select count(*) from instruments where instrument = 'A')))
+		from bars('1d') where instrument = 'A'`
+	if got := *sql.table(day).Rows[0][0]; got != "main 9 2 3 4 5.25 1" {
+		r.Errorf("the day of the move is %s", got)
+	}
+	var page struct{ Found []any }
+	answer, err := http.Get("http://" + up.HTTP + "/v1/fills?accountText=al")
+	check(r.T, err)
+	check(r.T, json.NewDecoder(answer.Body).Decode(&page), answer.Body.Close())
+	if len(page.Found) != 1 {
+		r.Errorf("the customer's imported fills are %v", page.Found)
+	}
 	check(r.T, r.command("countinghouse", "forget", "--dir", dir, "history").Run())
-	expectSum("1.00")
+	expectSum("2.00")
 }
 
 func (r importRig) afterTrimming() {
@@ -131,7 +157,7 @@ func (r importRig) afterTrimming() {
 	})
 	check(r.T, exporter.Process.Kill()) // so the last import must read both the lake and the feed
 	earlier := filepath.Join(r.TempDir(), "btc-gbp.csv")
-	check(r.T, os.WriteFile(earlier, []byte("time,price,amount\n2016-05-25 12:00:00.000000001,320.5,0.1"), 0o600))
+	check(r.T, os.WriteFile(earlier, []byte("time (UTC),price,quantity\n2016-05-25 12:00:00.000000001,320.5,0.1"), 0o600))
 	cut := r.command("countinghouse", "import", earlier, "--server", sidecar.GRPC)
 	cut.Stderr = nil
 	if out, err := cut.CombinedOutput(); err == nil || !strings.Contains(string(out), "--equal-rows") {
@@ -182,7 +208,7 @@ func (r importRig) afterKills() {
 	}
 }
 
-// halfUndone makes what an undo leaves if it is killed after its first note, and what a first export leaves after its first file.
+// halfUndone makes what an undo leaves if it is killed after its first note, with a trade that must not show before its end, and what a first export leaves after its first file.
 func (r importRig) halfUndone() {
 	dir := r.TempDir()
 	history, status := filepath.Join(dir, "history"), []string{"status", "--clusters", filepath.Join(dir, "clusters.yaml")}
@@ -192,11 +218,22 @@ func (r importRig) halfUndone() {
 	w, err := countinghouse.OpenWriter(r.Context(), countinghouse.WriterOptions{Dir: history, Engine: "history", BacklogBytes: 35 << 20})
 	check(r.T, err)
 	note := fmt.Sprintf(`{"version": 1, "sequence": %d, "begins": {"undoes": [1]}}`+"\n", w.Sequence()+1)
-	check(r.T, w.Publish(w.Sequence()+1, &countinghouse.Balance{AccountText: "import", Asset: "import", Data: note}), w.Close())
-	check(r.T, r.command("countinghouse", "import", "--dir", dir, "--list").Run())
+	check(r.T, w.Publish(w.Sequence()+1, &countinghouse.Balance{AccountText: "import", Asset: "import", Total: countinghouse.MustDecimal(engine.RunGoesOn), Data: note}))
+	check(r.T, w.Publish(w.Sequence()+1, &countinghouse.Trade{Instrument: "BTC-GBP", ID: 9, Price: countinghouse.MustDecimal("1"), Volume: 1}), w.WaitDurable(r.Context()))
+	expectTrades := func(want string, source ...string) {
+		r.Helper()
+		out, err := r.command("countinghouse-sql", append(source, "-o", "csv", "-c", "select count(*) as n from trades")...).Output()
+		if string(out) != "n\n"+want+"\n" {
+			r.Errorf("%s: %v: %s", source, err, out)
+		}
+	}
+	expectTrades("2", "--shards", filepath.Join(history, "shards.yaml"))
+	check(r.T, w.Close(), r.command("countinghouse", "import", "--dir", dir, "--list").Run())
+	expectTrades("2", "--lake", filepath.Join(history, "lake"))
 	r.fails("--engine history --undo 1", status...)
 	check(r.T, r.command("countinghouse", "import", "--dir", dir, "--undo", "1").Run())
 	check(r.T, r.command("countinghouse", status...).Run())
+	expectTrades("1", "--lake", filepath.Join(history, "lake"))
 }
 
 func TestImportGoesOnFromWhatIsStored(t *testing.T) {
