@@ -45,11 +45,8 @@ func (s *State) shows(v Viewer, account uint64) bool {
 	if v.All {
 		return true
 	}
-	a := s.holdings.accounts[account]
-	if a == nil || !a.isOpened {
-		a = s.holdings.accounts[s.holdings.numberOf(account)]
-	}
-	return a != nil && a.isOpened && a.owner.String() == v.Participant
+	a := s.holdings.opening(account)
+	return a != nil && a.owner.String() == v.Participant
 }
 
 // numbered returns an order with its account's number, if the engine has given that since.

@@ -84,6 +84,28 @@ func (h *holdings) numberOf(account uint64) uint64 {
 	return account
 }
 
+// opening returns the holder that has an account's owner, or nil. An account that nobody has opened has the owner of its
+// one opened twin.
+func (h *holdings) opening(account uint64) *holder {
+	isOpened := func(account uint64) bool { return h.accounts[account] != nil && h.accounts[account].isOpened }
+	for _, candidate := range [...]uint64{account, h.numberOf(account)} {
+		if isOpened(candidate) {
+			return h.accounts[candidate]
+		}
+	}
+	var found *holder
+	for _, text := range h.texts[account] {
+		if !record.IsHash(text) || !isOpened(text) { // a text that spells a number is another account
+			continue
+		}
+		if found != nil {
+			return nil
+		}
+		found = h.accounts[text]
+	}
+	return found
+}
+
 // named keeps the highest of the texts that events have given an account, as SQL does.
 func (id *ID) named(by ID) { id.Number, id.Text = by.Number, max(id.Text, by.Text) }
 

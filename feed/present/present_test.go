@@ -240,6 +240,24 @@ func TestATraderSeesOnlyItsAccounts(t *testing.T) {
 	}
 }
 
+func TestANumberHasTheOwnerOfItsOneOpenedText(t *testing.T) {
+	s, acme := newScript(t), Viewer{Participant: "acme"}
+	for number, texts := range map[uint64][]string{7: {"alice"}, 8: {"bob", "carol"}} {
+		for _, text := range texts {
+			s.put(record.TypeAccountOpened, func(r *record.Record) {
+				r.AccountOpened().Account, r.AccountOpened().Participant = record.TextID(text), record.MustSymbol("acme")
+			})
+			s.holdings.link(number, record.TextID(text))
+		}
+		s.order(record.TypeDecimalOrder, number, number, record.Buy, 10, 1)
+	}
+	s = s.restart()
+	s.expectOpen(acme, OpenOrders{Account: "alice"}, "7 open: 1 of 1 at 10, 0 for ")
+	if s.shows(Viewer{Participant: "other"}, 7) || s.shows(acme, 8) {
+		t.Error("an account is shown to another participant, or its owner is guessed")
+	}
+}
+
 func TestTooManyOrdersLeaveTheHoldings(t *testing.T) {
 	s := newScript(t)
 	s.Index()
