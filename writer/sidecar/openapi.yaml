@@ -720,6 +720,7 @@ components:
                     type: string
                 reason:
                     type: string
+            required: [cluster, reason]
         FeedAbsent:
             type: object
             properties:
@@ -728,22 +729,26 @@ components:
                     items:
                         $ref: '#/components/schemas/FeedAbsence'
             description: Absent has the clusters that cannot be read now. Their transactions follow when they return.
+            required: [clusters]
         FeedAccountOpened:
             type: object
             properties:
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 participant:
                     type: string
                 currency:
                     type: string
                 accountText:
                     type: string
+            required: [account, participant, currency, accountText]
         FeedAccountUpdate:
             type: object
             properties:
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 balance:
                     type: string
                 frozen:
@@ -756,13 +761,17 @@ components:
                     type: string
                 long:
                     type: string
+                    pattern: '^-?[0-9]+$'
                     description: All lots held, and how many of them were opened today.
                 short:
                     type: string
+                    pattern: '^-?[0-9]+$'
                 longToday:
                     type: string
+                    pattern: '^-?[0-9]+$'
                 shortToday:
                     type: string
+                    pattern: '^-?[0-9]+$'
                 assets:
                     type: array
                     items:
@@ -780,6 +789,7 @@ components:
             description: |-
                 AccountUpdate is the state of an account after the transaction. The fields from realised on cover only the event's
                  instrument.
+            required: [account, balance, frozen, margin, realised, fees, assets, accountText]
         FeedAct:
             type: object
             properties:
@@ -796,15 +806,19 @@ components:
                     type: string
                 globalSeq:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: Of the transaction's first record. A consumer that begins after it gets no act.
             description: Act says who asked for a transaction, and why. Any text may be empty.
+            required: [author, credential, via, reason, globalSeq]
         FeedAdjustment:
             type: object
             properties:
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 reference:
                     type: string
+                    pattern: '^[0-9]+$'
                 asset:
                     type: string
                     description: The currency or asset of amount and balance.
@@ -816,9 +830,11 @@ components:
                     description: After the adjustment. Empty for your own engine, which states balances in events of their own.
                 counterparty:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: The account with the opposite change; 0 for the venue. A trader gets 0 for another participant's account.
                 tradeId:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: The trade that it corrects, 0 for none.
                 reason:
                     type: string
@@ -828,17 +844,21 @@ components:
                 referenceText:
                     type: string
             description: Adjustment corrects a balance. One between two accounts is a transaction with an event for each.
+            required: [account, reference, asset, amount, balance, counterparty, tradeId, reason, accountText, referenceText]
         FeedAmend:
             type: object
             properties:
                 orderId:
                     type: string
+                    pattern: '^[0-9]+$'
                 clientOrderId:
                     type: string
+                    pattern: '^[0-9]+$'
                 clientOrderText:
                     type: string
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 side:
                     enum:
                         - SIDE_UNSPECIFIED
@@ -862,11 +882,13 @@ components:
                     type: string
                 volume:
                     type: string
+                    pattern: '^-?[0-9]+$'
                     description: Lots left after the change.
                 oldPrice:
                     type: string
                 oldVolume:
                     type: string
+                    pattern: '^-?[0-9]+$'
                 keptPriority:
                     type: boolean
                 frozenMargin:
@@ -881,6 +903,7 @@ components:
                     type: string
                 oldQuantity:
                     type: string
+            required: [orderId, clientOrderId, clientOrderText, account, side, offset, price, oldPrice, keptPriority, frozenMargin, frozenFee, orderText, accountText, quantity, oldQuantity]
         FeedAssetBalance:
             type: object
             properties:
@@ -890,11 +913,13 @@ components:
                     type: string
                 locked:
                     type: string
+            required: [asset, balance, locked]
         FeedBalance:
             type: object
             properties:
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 asset:
                     type: string
                 total:
@@ -905,17 +930,21 @@ components:
                 accountText:
                     type: string
             description: Balance is what an account of your own engine has of one asset after the transaction.
+            required: [account, asset, total, locked, accountText]
         FeedCancel:
             type: object
             properties:
                 orderId:
                     type: string
+                    pattern: '^[0-9]+$'
                 clientOrderId:
                     type: string
+                    pattern: '^[0-9]+$'
                 clientOrderText:
                     type: string
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 side:
                     enum:
                         - SIDE_UNSPECIFIED
@@ -939,6 +968,7 @@ components:
                     type: string
                 volume:
                     type: string
+                    pattern: '^-?[0-9]+$'
                     description: Lots cancelled.
                 reason:
                     enum:
@@ -975,22 +1005,26 @@ components:
                 quantity:
                     type: string
                     description: If the event is as_sent and this is empty or 0, the cancel ends all that is left.
+            required: [orderId, clientOrderId, clientOrderText, account, side, offset, price, reason, releasedMargin, releasedFee, orderText, accountText, quantity]
         FeedCountdown:
             type: object
             properties:
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 scope:
                     type: string
                     description: The instrument whose orders it cancels; empty for all.
                 key:
                     type: string
+                    pattern: '^-?[0-9]+$'
                     description: A hash of its name.
                 timeoutMillis:
                     type: integer
                     description: 0 once it was stopped or has run out.
                     format: uint32
             description: Countdown means that a dead man's switch of an account has started, changed or ended. Renewals are no events.
+            required: [account, scope, key, timeoutMillis]
         FeedDepthLevel:
             type: object
             properties:
@@ -1004,6 +1038,7 @@ components:
                 orders:
                     type: integer
                     format: uint32
+            required: [price, quantity, hiddenQuantity, orders]
         FeedDepthResponse:
             type: object
             properties:
@@ -1019,6 +1054,7 @@ components:
                 cluster:
                     type: string
                     description: Only in the common feed.
+            required: [bids, asks, cluster]
         FeedEvent:
             type: object
             properties:
@@ -1029,13 +1065,16 @@ components:
                          body trading_state, and a filter for that type selects it too.
                 globalSeq:
                     type: string
+                    pattern: '^[0-9]+$'
                 time:
                     type: string
+                    pattern: '^-?[0-9]+$'
                 instrument:
                     type: string
                     description: Empty if the event concerns no instrument.
                 seq:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: In the stream of the instrument, or of the accounts.
                 trade:
                     $ref: '#/components/schemas/FeedTrade'
@@ -1085,8 +1124,8 @@ components:
                     $ref: '#/components/schemas/FeedOther'
                 data:
                     type: string
+                    format: byte
                     description: Bytes that your own engine has added. Traders do not get them.
-                    format: bytes
                 fields:
                     type: object
                     additionalProperties:
@@ -1099,11 +1138,13 @@ components:
                          volume is 0 unless the quantity is a whole number of the instrument's lots.
                 undoes:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: |-
                         For a bust by your own engine: the global_seq of its trade, or that it fits no standing trade and changes nothing. Neither is
                          set if only the lake can tell.
                 undoesNothing:
                     type: boolean
+            required: [type, globalSeq, time, instrument, seq, data, fields, asSent]
         FeedFound:
             type: object
             properties:
@@ -1136,6 +1177,7 @@ components:
                 cluster:
                     type: string
                     description: Only in the common feed.
+            required: [role, side, bustIsDoubtful, cluster]
         FeedHeldBalance:
             type: object
             properties:
@@ -1155,6 +1197,7 @@ components:
                     type: string
                     description: Only in the common feed.
             description: HeldBalance is what an account was last stated to have of an asset, or of the currency.
+            required: [account, asset, total, locked, accountText, cluster]
         FeedHeldPosition:
             type: object
             properties:
@@ -1178,6 +1221,7 @@ components:
                     type: string
                     description: Only in the common feed.
             description: HeldPosition is what an account's last update has stated for an instrument. What it has left out is empty.
+            required: [account, instrument, long, short, realised, fees, accountText, cluster]
         FeedHoldingsResponse:
             type: object
             properties:
@@ -1191,6 +1235,7 @@ components:
                     items:
                         $ref: '#/components/schemas/FeedHeldPosition'
                     description: By instrument, without those that are closed.
+            required: [balances, positions]
         FeedListing:
             type: object
             properties:
@@ -1199,6 +1244,7 @@ components:
                     description: Empty if your own engine has stated none.
                 tickValueMinorUnits:
                     type: string
+                    pattern: '^-?[0-9]+$'
                     description: What a lot gains when the price rises by a tick. It is no decimal, because no record may have named the currency yet.
                 base:
                     type: string
@@ -1208,18 +1254,22 @@ components:
                 lot:
                     type: string
             description: Listing means that an instrument was listed, or that its terms have changed. Only your own engine can change a tick.
+            required: [tick, tickValueMinorUnits, base, quote, lot]
         FeedOrder:
             type: object
             properties:
                 orderId:
                     type: string
+                    pattern: '^[0-9]+$'
                 clientOrderId:
                     type: string
+                    pattern: '^[0-9]+$'
                 clientOrderText:
                     type: string
                     description: The text that client_order_id stands for, if the request gave one.
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 side:
                     enum:
                         - SIDE_UNSPECIFIED
@@ -1244,6 +1294,7 @@ components:
                     description: For a market order, the worst price it may trade at.
                 volume:
                     type: string
+                    pattern: '^-?[0-9]+$'
                 kind:
                     enum:
                         - KIND_UNSPECIFIED
@@ -1277,6 +1328,7 @@ components:
                     format: uint32
                 display:
                     type: string
+                    pattern: '^-?[0-9]+$'
                     description: An iceberg's visible lots.
                 frozenMargin:
                     type: string
@@ -1294,6 +1346,7 @@ components:
                     description: Here and in amends, cancels and rejections, only an event that is as_sent has quantities.
                 displayQuantity:
                     type: string
+            required: [orderId, clientOrderId, clientOrderText, account, side, offset, price, kind, timeInForce, trigger, triggerPrice, validUntil, frozenMargin, frozenFee, forced, orderText, accountText, quantity, displayQuantity]
         FeedOrderState:
             type: object
             properties:
@@ -1333,14 +1386,18 @@ components:
                          IOC or FOK order. Empty if your own engine has left out the insert, side, price or quantity that would tell.
                 time:
                     type: string
+                    pattern: '^-?[0-9]+$'
                     description: Of the event that entered the order.
                 globalSeq:
                     type: string
+                    pattern: '^[0-9]+$'
                 queueSeq:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: Of the event that put an open order at the back of its queue. At one price, the lowest trades first.
                 remainingVolume:
                     type: string
+                    pattern: '^-?[0-9]+$'
                     description: remaining_quantity in lots; 0 unless that is a whole number of them.
                 kind:
                     enum:
@@ -1394,7 +1451,7 @@ components:
                     description: Traders do not get these two.
                 data:
                     type: string
-                    format: bytes
+                    format: byte
                 orderText:
                     type: string
                 accountText:
@@ -1408,6 +1465,7 @@ components:
                 OrderState says how an order stands. Its decimals have no trailing zeros.
                  Here and below, an id is the digits of its number, or its text if it was given no number. A field that ends in _text is set only
                  for an id that was given both.
+            required: [orderId, instrument, account, clientOrderId, side, price, quantity, filledQuantity, remainingQuantity, averagePrice, status, time, globalSeq, queueSeq, remainingVolume, kind, timeInForce, offset, trigger, triggerPrice, validUntil, displayQuantity, fields, data, orderText, accountText, clientOrderText, cluster]
         FeedOther:
             type: object
             properties:
@@ -1415,8 +1473,10 @@ components:
                     type: string
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 orderId:
                     type: string
+                    pattern: '^[0-9]+$'
                 accountText:
                     type: string
                 orderText:
@@ -1424,6 +1484,7 @@ components:
             description: |-
                 Other is an event of your own engine that has no type here. Its content is in the event's fields. A trader gets it if it has
                  one of its accounts, or neither an account nor an order.
+            required: [kind, account, orderId, accountText, orderText]
         FeedPage:
             type: object
             properties:
@@ -1449,11 +1510,13 @@ components:
                         $ref: '#/components/schemas/FeedOrderState'
                     description: OrderStates gives these in place of found, the newest entry first.
             description: Page is a part of a lookup's answer. Nothing was found only if all its fields are empty.
+            required: [found, next, trimmed, omission, orders]
         FeedPresentPart:
             type: object
             properties:
                 sequence:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: Your own engine's number of the last transaction; 0 for the exchange.
                 after:
                     type: string
@@ -1475,6 +1538,7 @@ components:
                     items:
                         $ref: '#/components/schemas/FeedHeldPosition'
             description: PresentPart is a part of the present. The lists of all parts belong together, and only the first part has the other fields.
+            required: [sequence, after, cluster, orders, balances, positions]
         FeedRejection:
             type: object
             properties:
@@ -1486,13 +1550,17 @@ components:
                     description: Such as "insufficient-funds".
                 count:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: If not 0, so many rejections were only counted, and the fields after account are unset.
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 orderId:
                     type: string
+                    pattern: '^[0-9]+$'
                 clientOrderId:
                     type: string
+                    pattern: '^[0-9]+$'
                 clientOrderText:
                     type: string
                 side:
@@ -1518,6 +1586,7 @@ components:
                     type: string
                 volume:
                     type: string
+                    pattern: '^-?[0-9]+$'
                 kind:
                     enum:
                         - KIND_UNSPECIFIED
@@ -1545,6 +1614,7 @@ components:
                 accountText:
                     type: string
             description: Rejection is a request that had no effect, as its sender stated it. Its account and instrument need not exist.
+            required: [request, cause, count, account, orderId, clientOrderId, clientOrderText, side, offset, price, kind, timeInForce, triggerPrice, quantity, orderText, accountText]
         FeedRestriction:
             type: object
             properties:
@@ -1552,6 +1622,7 @@ components:
                     type: string
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 own:
                     enum:
                         - TRADING_UNSPECIFIED
@@ -1573,11 +1644,13 @@ components:
                     format: uint32
                 orderLots:
                     type: string
+                    pattern: '^-?[0-9]+$'
                 orderValue:
                     type: string
                 margin:
                     type: string
             description: Restriction replaces the restrictions of a participant or of an account. A limit of zero is none.
+            required: [participant, account, own, operator, requests, orderLots, orderValue, margin]
         FeedSettlement:
             type: object
             properties:
@@ -1595,15 +1668,18 @@ components:
                     description: Of the next day; empty if final, and for your own engine.
                 lowerLimit:
                     type: string
+            required: [day, price, final, upperLimit, lowerLimit]
         FeedTrade:
             type: object
             properties:
                 tradeId:
                     type: string
+                    pattern: '^[0-9]+$'
                 price:
                     type: string
                 volume:
                     type: string
+                    pattern: '^-?[0-9]+$'
                 takerSide:
                     enum:
                         - SIDE_UNSPECIFIED
@@ -1613,8 +1689,10 @@ components:
                     format: enum
                 makerOrderId:
                     type: string
+                    pattern: '^[0-9]+$'
                 makerAccount:
                     type: string
+                    pattern: '^[0-9]+$'
                 makerFee:
                     type: string
                 makerOffset:
@@ -1631,8 +1709,10 @@ components:
                     format: enum
                 takerOrderId:
                     type: string
+                    pattern: '^[0-9]+$'
                 takerAccount:
                     type: string
+                    pattern: '^[0-9]+$'
                 takerFee:
                     type: string
                 takerOffset:
@@ -1679,6 +1759,7 @@ components:
             description: |-
                 For a trader, the order id, account, fee and offset of another participant's side are unset.
                  Here and below, a field that ends in _text has the textual id that your own engine gave, if it gave one.
+            required: [tradeId, price, takerSide, makerOrderId, makerAccount, makerFee, makerOffset, takerOrderId, takerAccount, takerFee, takerOffset, currency, quantity, makerFeeAsset, takerFeeAsset, tradeText, makerOrderText, takerOrderText, makerAccountText, takerAccountText]
         FeedTradingState:
             type: object
             properties:
@@ -1697,11 +1778,13 @@ components:
                     format: enum
                 phaseEnds:
                     type: string
+                    pattern: '^-?[0-9]+$'
                     description: 0 if the phase has no end.
                 lastTradingDay:
                     type: integer
                     description: yyyymmdd, 0 for none.
                     format: uint32
+            required: [halted, delisted, phase, phaseEnds, lastTradingDay]
         FeedTransaction:
             type: object
             properties:
@@ -1721,6 +1804,7 @@ components:
                     description: Set with the position, if the request has an author or a reason. Traders do not get it.
                 sequence:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: |-
                         Set with the position: your own engine's number of this transaction. It is 0 for the exchange, for listings, and
                          without events. It is also 0 before the first sequence mark, if the mark before your position was trimmed.
@@ -1734,13 +1818,16 @@ components:
             description: |-
                 Transaction has the selected events of one request to the engine. A message without events only reports the position:
                  at the start, after 5 s of silence, and at the end.
+            required: [position, events, more, sequence]
         FeedTransfer:
             type: object
             properties:
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 reference:
                     type: string
+                    pattern: '^[0-9]+$'
                 asset:
                     type: string
                     description: The currency or asset of amount and balance.
@@ -1751,30 +1838,35 @@ components:
                     description: After the transfer. Empty for your own engine, which states balances in events of their own.
                 volume:
                     type: string
+                    pattern: '^-?[0-9]+$'
                     description: Set if lots of the event's instrument were moved. amount is then the change of the balance.
                 accountText:
                     type: string
                 referenceText:
                     type: string
+            required: [account, reference, asset, amount, balance, accountText, referenceText]
         FeedTrimmed:
             type: object
             properties:
                 globalSeq:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: No event after this global sequence number is missing, and none after this time.
                 time:
                     type: string
+                    pattern: '^-?[0-9]+$'
                 lake:
                     type: string
                 cluster:
                     type: string
                     description: Only in the common feed.
             description: Trimmed says from when on the answer of a server of v0.8 is whole.
+            required: [globalSeq, time, lake, cluster]
         SidecarAccountOpened:
             type: object
             properties:
                 account:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 participant:
                     type: string
                 accountText:
@@ -1783,25 +1875,26 @@ components:
                 AccountOpened gives a new account to a participant, whose followers then see its events. Other accounts need none.
                  The owner never changes.
             required: [participant]
+            additionalProperties: false
         SidecarAccountUpdate:
             type: object
             properties:
                 account:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 balance:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 frozen:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 margin:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 realised:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 fees:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 long:
-                    type: string
+                    oneOf: [{type: string, pattern: '^-?[0-9]+$'}, {type: integer, format: int64}]
                 short:
-                    type: string
+                    oneOf: [{type: string, pattern: '^-?[0-9]+$'}, {type: integer, format: int64}]
                 accountText:
                     type: string
                 longIsZero:
@@ -1812,22 +1905,23 @@ components:
             description: |-
                 AccountUpdate is the state of an account after the transaction. The fields from realised on cover only the event's
                  instrument.
+            additionalProperties: false
         SidecarAdjustment:
             type: object
             properties:
                 account:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 asset:
                     type: string
                     description: Empty for the cluster's currency.
                 amount:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                     description: Negative if the account pays.
                 reason:
                     type: string
                     description: Up to 100 bytes, such as "funding", "rebate" or "liquidation".
                 reference:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                     description: The engine's id of the adjustment.
                 accountText:
                     type: string
@@ -1837,43 +1931,31 @@ components:
                 Adjustment changes an account's money for another cause than a trade or a transfer. It states no balance: add a
                  Balance or an AccountUpdate for that. Account, amount and reason are required.
             required: [amount, reason]
+            additionalProperties: false
         SidecarAmend:
             type: object
             properties:
                 orderId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 price:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 volume:
-                    type: string
+                    oneOf: [{type: string, pattern: '^-?[0-9]+$'}, {type: integer, format: int64}]
                     description: Lots left after the change.
                 side:
-                    enum:
-                        - SIDE_UNSPECIFIED
-                        - SIDE_BUY
-                        - SIDE_SELL
                     type: string
-                    format: enum
+                    enum: [unspecified, buy, sell, SIDE_UNSPECIFIED, SIDE_BUY, SIDE_SELL]
                 account:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 clientOrderId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 offset:
-                    enum:
-                        - OFFSET_UNSPECIFIED
-                        - OFFSET_OPEN
-                        - OFFSET_CLOSE
-                        - OFFSET_CLOSE_TODAY
-                        - OFFSET_CLOSE_ANY
-                        - OFFSET_NET
-                        - OFFSET_REDUCE
-                        - OFFSET_CLOSE_POSITION
                     type: string
-                    format: enum
+                    enum: [unspecified, open, close, close_today, close_any, net, reduce, close_position, OFFSET_UNSPECIFIED, OFFSET_OPEN, OFFSET_CLOSE, OFFSET_CLOSE_TODAY, OFFSET_CLOSE_ANY, OFFSET_NET, OFFSET_REDUCE, OFFSET_CLOSE_POSITION]
                 oldPrice:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 oldVolume:
-                    type: string
+                    oneOf: [{type: string, pattern: '^-?[0-9]+$'}, {type: integer, format: int64}]
                 keptPriority:
                     type: boolean
                 orderText:
@@ -1883,100 +1965,72 @@ components:
                 accountText:
                     type: string
                 quantity:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                     description: What is left after the change.
                 oldQuantity:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
             description: The id is required. With a volume, so are price and side. Otherwise what it does not state stays as it was.
+            additionalProperties: false
         SidecarBackup:
             type: object
             properties:
                 exported:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: The position up to which it is complete; 0 if no exporter has said so.
                 lagRecords:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: The durable records that it lacks.
                 problem:
                     type: string
                     description: Why it is stuck or not whole, or why its state is unknown; otherwise empty.
                 unfinishedRows:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: The rows that the exporter has yet to rewrite with their texts, fees and quantity. Their records are whole.
             description: Backup says how far the lake is.
+            required: [exported, lagRecords, problem, unfinishedRows]
         SidecarBalance:
             type: object
             properties:
                 account:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 asset:
                     type: string
                     description: Empty for the cluster's currency.
                 total:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 locked:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                     description: The part of total that is held for resting orders.
                 accountText:
                     type: string
             description: Balance is what an account has of one asset after the transaction.
+            additionalProperties: false
         SidecarCancel:
             type: object
             properties:
                 orderId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 price:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 volume:
-                    type: string
+                    oneOf: [{type: string, pattern: '^-?[0-9]+$'}, {type: integer, format: int64}]
                     description: Lots cancelled. If the order has more, they stay in the book.
                 side:
-                    enum:
-                        - SIDE_UNSPECIFIED
-                        - SIDE_BUY
-                        - SIDE_SELL
                     type: string
-                    format: enum
+                    enum: [unspecified, buy, sell, SIDE_UNSPECIFIED, SIDE_BUY, SIDE_SELL]
                 account:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 clientOrderId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 offset:
-                    enum:
-                        - OFFSET_UNSPECIFIED
-                        - OFFSET_OPEN
-                        - OFFSET_CLOSE
-                        - OFFSET_CLOSE_TODAY
-                        - OFFSET_CLOSE_ANY
-                        - OFFSET_NET
-                        - OFFSET_REDUCE
-                        - OFFSET_CLOSE_POSITION
                     type: string
-                    format: enum
+                    enum: [unspecified, open, close, close_today, close_any, net, reduce, close_position, OFFSET_UNSPECIFIED, OFFSET_OPEN, OFFSET_CLOSE, OFFSET_CLOSE_TODAY, OFFSET_CLOSE_ANY, OFFSET_NET, OFFSET_REDUCE, OFFSET_CLOSE_POSITION]
                 reason:
-                    enum:
-                        - CANCEL_REASON_UNSPECIFIED
-                        - CANCEL_REASON_USER
-                        - CANCEL_REASON_IOC
-                        - CANCEL_REASON_FOK
-                        - CANCEL_REASON_END_OF_DAY
-                        - CANCEL_REASON_OWN
-                        - CANCEL_REASON_FUNDS
-                        - CANCEL_REASON_POSITION
-                        - CANCEL_REASON_POSITION_LIMIT
-                        - CANCEL_REASON_SELF_TRADE
-                        - CANCEL_REASON_WOULD_TRADE
-                        - CANCEL_REASON_LIMITS
-                        - CANCEL_REASON_BOOK_FULL
-                        - CANCEL_REASON_BACKLOG
-                        - CANCEL_REASON_CARRIED
-                        - CANCEL_REASON_STOPPED
-                        - CANCEL_REASON_PARTICIPANT_LIMIT
-                        - CANCEL_REASON_REDUCE_ONLY
-                        - CANCEL_REASON_COUNTDOWN
-                        - CANCEL_REASON_OPERATOR
                     type: string
-                    format: enum
+                    enum: [unspecified, user, ioc, fok, end_of_day, own, funds, position, position_limit, self_trade, would_trade, limits, book_full, backlog, carried, stopped, participant_limit, reduce_only, countdown, operator, CANCEL_REASON_UNSPECIFIED, CANCEL_REASON_USER, CANCEL_REASON_IOC, CANCEL_REASON_FOK, CANCEL_REASON_END_OF_DAY, CANCEL_REASON_OWN, CANCEL_REASON_FUNDS, CANCEL_REASON_POSITION, CANCEL_REASON_POSITION_LIMIT, CANCEL_REASON_SELF_TRADE, CANCEL_REASON_WOULD_TRADE, CANCEL_REASON_LIMITS, CANCEL_REASON_BOOK_FULL, CANCEL_REASON_BACKLOG, CANCEL_REASON_CARRIED, CANCEL_REASON_STOPPED, CANCEL_REASON_PARTICIPANT_LIMIT, CANCEL_REASON_REDUCE_ONLY, CANCEL_REASON_COUNTDOWN, CANCEL_REASON_OPERATOR]
                 orderText:
                     type: string
                 clientOrderText:
@@ -1984,13 +2038,15 @@ components:
                 accountText:
                     type: string
                 quantity:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                     description: What is cancelled. If the order has more, that stays in the book.
             description: Only the id is required. A cancel without a volume, and with no quantity or 0, ends all that is left.
+            additionalProperties: false
         SidecarDelisting:
             type: object
             properties: {}
             description: Delisting ends an instrument. Only adjustments, rejections and other events may name it afterwards, until List lists it again.
+            additionalProperties: false
         SidecarEvent:
             type: object
             properties:
@@ -2037,16 +2093,16 @@ components:
                     $ref: '#/components/schemas/SidecarOther'
                 data:
                     type: string
+                    format: byte
                     description: 'Up to 256 bytes of the engine''s own, for all but account_opened and delisting. In JSON they are base64: put a text into fields.'
-                    format: bytes
                 fields:
                     type: object
-                    additionalProperties:
-                        type: string
+                    additionalProperties: {oneOf: [{type: string, nullable: true}, {type: number}, {type: boolean}]}
                     description: |-
                         The venue's own fields: up to 64, whose keys and values have up to 4,096 bytes together. In JSON, a number or a boolean
                          counts as its text, and null as no field.
             description: It has exactly one body, such as trade or order. The others are left out.
+            additionalProperties: false
         SidecarListRequest:
             type: object
             properties:
@@ -2058,14 +2114,15 @@ components:
                     type: string
                     description: See PublishRequest.
                 after:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                     description: |-
                         The sequence number of the engine's last transaction before this call, 0 for none. The call fails with
                          FAILED_PRECONDITION if a takeover has lost that transaction, or if it would change something after a later one.
                          Set it when you change a tick. Without it, the listings take effect after whichever transaction is the last.
                 run:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                     description: See PublishRequest.
+            additionalProperties: false
         SidecarListing:
             type: object
             properties:
@@ -2073,7 +2130,7 @@ components:
                     type: string
                     description: Up to 64 bytes of printable UTF-8, like base, quote and every other asset.
                 tick:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                     description: |-
                         Only events with a volume need it. The prices of such orders are multiples of it. Trades, cancels and busts may also be on an
                          earlier tick. Without it, the tick stays as it is.
@@ -2085,63 +2142,38 @@ components:
                 quote:
                     type: string
                 lot:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 fields:
                     type: object
-                    additionalProperties:
-                        type: string
+                    additionalProperties: {oneOf: [{type: string, nullable: true}, {type: number}, {type: boolean}]}
                     description: As in Event, such as a strike. They replace all earlier ones. Without any, those stay.
             required: [instrument]
+            additionalProperties: false
         SidecarOrder:
             type: object
             properties:
                 orderId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 price:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 volume:
-                    type: string
+                    oneOf: [{type: string, pattern: '^-?[0-9]+$'}, {type: integer, format: int64}]
                 side:
-                    enum:
-                        - SIDE_UNSPECIFIED
-                        - SIDE_BUY
-                        - SIDE_SELL
                     type: string
-                    format: enum
+                    enum: [unspecified, buy, sell, SIDE_UNSPECIFIED, SIDE_BUY, SIDE_SELL]
                 account:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 clientOrderId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 offset:
-                    enum:
-                        - OFFSET_UNSPECIFIED
-                        - OFFSET_OPEN
-                        - OFFSET_CLOSE
-                        - OFFSET_CLOSE_TODAY
-                        - OFFSET_CLOSE_ANY
-                        - OFFSET_NET
-                        - OFFSET_REDUCE
-                        - OFFSET_CLOSE_POSITION
                     type: string
-                    format: enum
+                    enum: [unspecified, open, close, close_today, close_any, net, reduce, close_position, OFFSET_UNSPECIFIED, OFFSET_OPEN, OFFSET_CLOSE, OFFSET_CLOSE_TODAY, OFFSET_CLOSE_ANY, OFFSET_NET, OFFSET_REDUCE, OFFSET_CLOSE_POSITION]
                 kind:
-                    enum:
-                        - KIND_UNSPECIFIED
-                        - KIND_LIMIT
-                        - KIND_MARKET
-                        - KIND_POST_ONLY
                     type: string
-                    format: enum
+                    enum: [unspecified, limit, market, post_only, KIND_UNSPECIFIED, KIND_LIMIT, KIND_MARKET, KIND_POST_ONLY]
                 timeInForce:
-                    enum:
-                        - TIME_IN_FORCE_UNSPECIFIED
-                        - TIME_IN_FORCE_GFD
-                        - TIME_IN_FORCE_IOC
-                        - TIME_IN_FORCE_FOK
-                        - TIME_IN_FORCE_GTC
-                        - TIME_IN_FORCE_GTD
                     type: string
-                    format: enum
+                    enum: [unspecified, gfd, ioc, fok, gtc, gtd, TIME_IN_FORCE_UNSPECIFIED, TIME_IN_FORCE_GFD, TIME_IN_FORCE_IOC, TIME_IN_FORCE_FOK, TIME_IN_FORCE_GTC, TIME_IN_FORCE_GTD]
                 orderText:
                     type: string
                 clientOrderText:
@@ -2149,26 +2181,23 @@ components:
                 accountText:
                     type: string
                 quantity:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 trigger:
-                    enum:
-                        - TRIGGER_UNSPECIFIED
-                        - TRIGGER_RISE
-                        - TRIGGER_FALL
                     type: string
+                    enum: [unspecified, rise, fall, TRIGGER_UNSPECIFIED, TRIGGER_RISE, TRIGGER_FALL]
                     description: A stop order waits outside the book until a trigger event. With a volume it needs its trigger_price.
-                    format: enum
                 triggerPrice:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 validUntil:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                     description: yyyymmdd of a GTD order's last day.
                 display:
-                    type: string
+                    oneOf: [{type: string, pattern: '^-?[0-9]+$'}, {type: integer, format: int64}]
                     description: 'An iceberg''s visible part: in lots with a volume, and otherwise as a quantity.'
                 displayQuantity:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
             description: Id and side are required. With a volume, so is the price, except in a market order.
+            additionalProperties: false
         SidecarOther:
             type: object
             properties:
@@ -2176,15 +2205,16 @@ components:
                     type: string
                     description: 'Required: up to 100 bytes, such as "recall-request".'
                 account:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 orderId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 accountText:
                     type: string
                 orderText:
                     type: string
             description: Other is any event that has no message here. Its content goes into the event's fields. Its instrument need not exist.
             required: [kind]
+            additionalProperties: false
         SidecarPublishRequest:
             type: object
             properties:
@@ -2198,7 +2228,7 @@ components:
                         Answer only when all that is published is on the disks of a quorum. Otherwise the answer comes at once, and the
                          transactions survive a lone sidecar's process but not its machine. With no transactions, the call only waits, and needs after.
                 after:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                     description: |-
                         The sequence number before the first transaction's, 0 for none. Default: one less. It keeps requests that overtake
                          each other, a takeover, or a sidecar that has lost its disk, from leaving a hole.
@@ -2208,15 +2238,16 @@ components:
                         The engine's name: up to 128 letters, digits and the signs . _ - /. A cluster keeps the first name that it gets, and refuses
                          others. From then on it refuses a request without a name too.
                 run:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                     description: |-
                         The Status.run that has taken your earlier transactions. If it is set, any other run refuses the request. Then send again
                          all that was not durable.
                 author:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                     description: |-
                         For processes that share an engine, and so may choose the same sequence number: a random number that stands for the caller.
                          If it is set, a transaction that this run has stored for another caller is a conflict, even if it is equal.
+            additionalProperties: false
         SidecarRejection:
             type: object
             properties:
@@ -2227,56 +2258,31 @@ components:
                     type: string
                     description: Up to 100 bytes, such as "insufficient-funds".
                 orderId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 price:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 quantity:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 volume:
-                    type: string
+                    oneOf: [{type: string, pattern: '^-?[0-9]+$'}, {type: integer, format: int64}]
                 side:
-                    enum:
-                        - SIDE_UNSPECIFIED
-                        - SIDE_BUY
-                        - SIDE_SELL
                     type: string
-                    format: enum
+                    enum: [unspecified, buy, sell, SIDE_UNSPECIFIED, SIDE_BUY, SIDE_SELL]
                 account:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 clientOrderId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 offset:
-                    enum:
-                        - OFFSET_UNSPECIFIED
-                        - OFFSET_OPEN
-                        - OFFSET_CLOSE
-                        - OFFSET_CLOSE_TODAY
-                        - OFFSET_CLOSE_ANY
-                        - OFFSET_NET
-                        - OFFSET_REDUCE
-                        - OFFSET_CLOSE_POSITION
                     type: string
-                    format: enum
+                    enum: [unspecified, open, close, close_today, close_any, net, reduce, close_position, OFFSET_UNSPECIFIED, OFFSET_OPEN, OFFSET_CLOSE, OFFSET_CLOSE_TODAY, OFFSET_CLOSE_ANY, OFFSET_NET, OFFSET_REDUCE, OFFSET_CLOSE_POSITION]
                 kind:
-                    enum:
-                        - KIND_UNSPECIFIED
-                        - KIND_LIMIT
-                        - KIND_MARKET
-                        - KIND_POST_ONLY
                     type: string
-                    format: enum
+                    enum: [unspecified, limit, market, post_only, KIND_UNSPECIFIED, KIND_LIMIT, KIND_MARKET, KIND_POST_ONLY]
                 timeInForce:
-                    enum:
-                        - TIME_IN_FORCE_UNSPECIFIED
-                        - TIME_IN_FORCE_GFD
-                        - TIME_IN_FORCE_IOC
-                        - TIME_IN_FORCE_FOK
-                        - TIME_IN_FORCE_GTC
-                        - TIME_IN_FORCE_GTD
                     type: string
-                    format: enum
+                    enum: [unspecified, gfd, ioc, fok, gtc, gtd, TIME_IN_FORCE_UNSPECIFIED, TIME_IN_FORCE_GFD, TIME_IN_FORCE_IOC, TIME_IN_FORCE_FOK, TIME_IN_FORCE_GTC, TIME_IN_FORCE_GTD]
                 triggerPrice:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 orderText:
                     type: string
                 clientOrderText:
@@ -2286,14 +2292,15 @@ components:
             description: |-
                 Rejection is a request that had no effect, as its sender stated it. Nothing is required, and nothing has a default. Its
                  instrument need not exist, and is not listed for it.
+            additionalProperties: false
         SidecarSettlement:
             type: object
             properties:
                 day:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                     description: yyyymmdd
                 price:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                     description: It need not be on the tick.
                 final:
                     type: boolean
@@ -2302,28 +2309,35 @@ components:
                 Settlement states the price at the end of a trading day, or at the expiry. It moves no money and cancels no order.
                  Day and price are required.
             required: [day, price]
+            additionalProperties: false
         SidecarStatus:
             type: object
             properties:
                 sequence:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: |-
                         The engine's number of the last published transaction, 0 for none. In the answer to List or a durable Publish, that
                          transaction is durable. After a takeover, it can be lower than in other answers before.
                 durableSequence:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: The engine's number of the last durable transaction, 0 for none. The engine may drop its input up to there.
                 published:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: |-
                         The position of the last published record, the one up to which all are durable, and the one up to which the
                          instruments' shards have them too.
                 durable:
                     type: string
+                    pattern: '^[0-9]+$'
                 delivered:
                     type: string
+                    pattern: '^[0-9]+$'
                 refused:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: How often the backlog was full.
                 delay:
                     type: string
@@ -2352,62 +2366,42 @@ components:
                     description: 'What the sidecar takes: "quantity", "fields", "order_life", "other" and "unstated". One of v0.8 lacks the last.'
                 run:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: |-
                         A random number that changes when the sidecar restarts or its standby takes over. Only then can a transaction that is
                          not durable be lost. A sidecar of v0.8 has none.
             description: A position counts records, like global_seq in the feed and in SQL.
+            required: [sequence, durableSequence, published, durable, delivered, refused, delay, engine, instrumentFaults, role, standbyReady, takes, run]
         SidecarTrade:
             type: object
             properties:
                 tradeId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 price:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 volume:
-                    type: string
+                    oneOf: [{type: string, pattern: '^-?[0-9]+$'}, {type: integer, format: int64}]
                 takerSide:
-                    enum:
-                        - SIDE_UNSPECIFIED
-                        - SIDE_BUY
-                        - SIDE_SELL
                     type: string
-                    format: enum
+                    enum: [unspecified, buy, sell, SIDE_UNSPECIFIED, SIDE_BUY, SIDE_SELL]
                 makerOrderId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 makerAccount:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 makerFee:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 makerOffset:
-                    enum:
-                        - OFFSET_UNSPECIFIED
-                        - OFFSET_OPEN
-                        - OFFSET_CLOSE
-                        - OFFSET_CLOSE_TODAY
-                        - OFFSET_CLOSE_ANY
-                        - OFFSET_NET
-                        - OFFSET_REDUCE
-                        - OFFSET_CLOSE_POSITION
                     type: string
-                    format: enum
+                    enum: [unspecified, open, close, close_today, close_any, net, reduce, close_position, OFFSET_UNSPECIFIED, OFFSET_OPEN, OFFSET_CLOSE, OFFSET_CLOSE_TODAY, OFFSET_CLOSE_ANY, OFFSET_NET, OFFSET_REDUCE, OFFSET_CLOSE_POSITION]
                 takerOrderId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 takerAccount:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 takerFee:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 takerOffset:
-                    enum:
-                        - OFFSET_UNSPECIFIED
-                        - OFFSET_OPEN
-                        - OFFSET_CLOSE
-                        - OFFSET_CLOSE_TODAY
-                        - OFFSET_CLOSE_ANY
-                        - OFFSET_NET
-                        - OFFSET_REDUCE
-                        - OFFSET_CLOSE_POSITION
                     type: string
-                    format: enum
+                    enum: [unspecified, open, close, close_today, close_any, net, reduce, close_position, OFFSET_UNSPECIFIED, OFFSET_OPEN, OFFSET_CLOSE, OFFSET_CLOSE_TODAY, OFFSET_CLOSE_ANY, OFFSET_NET, OFFSET_REDUCE, OFFSET_CLOSE_POSITION]
                 makerFeeAsset:
                     type: string
                     description: Empty for the cluster's currency. A fee that names its asset may have 20 digits before the point and 18 after.
@@ -2424,7 +2418,7 @@ components:
                 takerAccountText:
                     type: string
                 quantity:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                     description: Of the base asset; above 0.
                 noTaker:
                     type: boolean
@@ -2435,32 +2429,28 @@ components:
                 Id, price, and quantity or volume are required. A trade that names both accounts also needs one of taker_side, no_taker and
                  taker_side_unknown.
             required: [price]
+            additionalProperties: false
         SidecarTradingState:
             type: object
             properties:
                 halted:
                     type: boolean
                 phase:
-                    enum:
-                        - PHASE_UNSPECIFIED
-                        - PHASE_CONTINUOUS
-                        - PHASE_AUCTION
-                        - PHASE_MATCH
-                        - PHASE_CLOSED
                     type: string
-                    format: enum
+                    enum: [unspecified, continuous, auction, match, closed, PHASE_UNSPECIFIED, PHASE_CONTINUOUS, PHASE_AUCTION, PHASE_MATCH, PHASE_CLOSED]
                 phaseEnds:
-                    type: string
+                    oneOf: [{type: string, pattern: '^([0-9]+|[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt ].+)$', description: 'Digits, or a time as in RFC 3339.'}, {type: integer, format: int64}]
                     description: Unix nanoseconds, 0 if the phase has no end.
                 lastTradingDay:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                     description: yyyymmdd, 0 for none.
             description: TradingState says how an instrument trades from now on. It lists the instrument if need be, and changes no check.
+            additionalProperties: false
         SidecarTransaction:
             type: object
             properties:
                 sequence:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                     description: The engine's own number. Numbers rise, from 1 on, and may have gaps.
                 events:
                     type: array
@@ -2470,27 +2460,28 @@ components:
                     minItems: 1
                     maxItems: 65536
                 time:
-                    type: string
+                    oneOf: [{type: string, pattern: '^([0-9]+|[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt ].+)$', description: 'Digits, or a time as in RFC 3339.'}, {type: integer, format: int64}]
                     description: 'Unix nanoseconds. Default: the present.'
                 callTime:
-                    type: string
+                    oneOf: [{type: string, pattern: '^([0-9]+|[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt ].+)$', description: 'Digits, or a time as in RFC 3339.'}, {type: integer, format: int64}]
                     description: |-
                         The caller's clock, in Unix nanoseconds. It takes the place of the present, unless it is later. Unlike time, it is not
                          compared when the transaction is repeated.
             required: [sequence, events]
+            additionalProperties: false
         SidecarTransfer:
             type: object
             properties:
                 account:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 asset:
                     type: string
                     description: Empty for the cluster's currency.
                 amount:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                     description: Above 0.
                 reference:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                     description: The engine's id of the transfer.
                 accountText:
                     type: string
@@ -2498,6 +2489,7 @@ components:
                     type: string
             description: 'Transfer states no balance: add a Balance for that. Account and amount are required.'
             required: [amount]
+            additionalProperties: false
         Status:
             type: object
             properties:
