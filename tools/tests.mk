@@ -50,8 +50,9 @@ test-compile:
 
 test-main:
 	@$(MAIN) -short $(TEST_ARGS) ./...
+# go test begins with the packages that are named first. The slowest would otherwise run alone at the end.
 test-lake:
-	@$(LAKE) -short $(TEST_ARGS) ./...
+	@$(LAKE) -short $(TEST_ARGS) ./query ./cmd/exporter ./...
 
 test-ci: ## test with the long scenarios, then the race detector on the concurrent packages, a real API server with SHARDS shards, chart and alerts
 	@$(MAKE) --no-print-directory test TEST_LONG=1 TEST_ARGS=-count=1
