@@ -26,16 +26,20 @@ export function fittingPeriod({ first, last }, candles) {
 // A source is what all these questions need: the overview, a cluster, an instrument and an abort signal.
 const ask = ({ overview, cluster, instrument, signal }, sql, ...more) => select(overview, sql, [cluster, instrument, ...more], signal)
 
+// clustersOf returns a condition that includes the venue's imported past, which an engine's market may continue.
+const clustersOf = ({ overview }) => overview.clusters.some(c => c.name === 'history') ? "cluster in ($1, 'history')" : 'cluster = $1'
+
 // extentOf returns the times of the first and the last trade that stand, or null.
 export async function extentOf(source) {
-  const end = order => `(select time from trades where cluster = $1 and instrument = $2 order by time ${order} limit 1)`
+  const end = order => `(select time from trades where ${clustersOf(source)} and instrument = $2 order by time ${order} limit 1)`
   const [{ first, last }] = await ask(source, `select ${end('asc')} as first, ${end('desc')} as last`)
   return first && last && { first: millisOf(first), last: millisOf(last) }
 }
 
 // barsBetween returns up to limit candles that begin at since or later, and before until. order says which ones come first.
 export async function barsBetween(source, period, since, until, order, limit) {
-  const sql = `from bars('${periods[period].sql}') where cluster = $1 and instrument = $2
+  const isOfMarket = "concat(cluster, '') = $1" // a plain comparison would leave the past unread
+  const sql = `from bars('${periods[period].sql}') where ${clustersOf(source)} and ${isOfMarket} and instrument = $2
     and time >= $3::timestamptz and time < $4::timestamptz order by time ${order} limit ${limit}`
   const rows = await ask(source, sql, iso(since), iso(until))
   return rows.map(b => ({ ...b, time: millisOf(b.time), volume: Number(b.quantity ?? b.volume) })).sort((a, b) => a.time - b.time)

@@ -13,6 +13,7 @@ const farPast = Date.UTC(1000, 0), farFuture = Date.UTC(9999, 0)
 const canvas = $('#chart canvas')
 let overview
 let view // the chosen instrument and period, their bars, and the place in them
+let isAddressOld = false // it may name an instrument of an earlier store
 
 export const chosen = () => view
 
@@ -45,6 +46,7 @@ function leave() {
 // forgetCandles is for a server that may have another store now.
 export function forgetCandles() {
   leave()
+  isAddressOld = true
   keepOnly(() => false)
   doubtInstruments()
 }
@@ -56,22 +58,24 @@ export function doubtCandles(instrument) {
 
 export function updateCandles(now) {
   overview = now
-  if (!view) followAddress()
   updateInstruments(overview, () => {
     if (view && isKnown(view)) picker.value = keyOf(view)
   })
-  if (view && !isKnown(view)) {
-    leave()
-    remember({ instrument: '' })
-    if (picked()) show(picked())
-  }
+  const hadView = Boolean(view)
+  if (view && !isKnown(view)) leave()
+  followAddress()
+  if (!view && hadView && picked()) show(picked())
   refresh()
 }
 
+// followAddress shows the address's instrument as soon as it can, also if that comes after the page was opened.
 function followAddress() {
   const instrument = parseKey(recall('instrument')), period = recall('period')
-  const isServed = overview?.clusters.some(c => c.name === instrument?.cluster)
-  if (isServed) show(instrument, Object.hasOwn(periods, period) ? period : undefined)
+  if (!instrument) return
+  const isShown = view && keyOf(view) === keyOf(instrument)
+  if (isShown) return
+  const mayExist = !isAddressOld && overview?.clusters.some(c => c.name === instrument.cluster)
+  if (mayExist || isKnown(instrument)) show(instrument, Object.hasOwn(periods, period) ? period : undefined)
 }
 
 function obstacle() {
@@ -243,5 +247,9 @@ canvas.addEventListener('wheel', e => {
   pan(Math.sign(e.deltaX) * Math.ceil(Math.abs(e.deltaX) / layout().wide))
 }, { passive: false })
 canvas.addEventListener('keydown', press)
-addEventListener('hashchange', followAddress)
+addEventListener('hashchange', () => {
+  if (recall('instrument')) leave()
+  isAddressOld = false
+  if (overview) updateCandles(overview)
+})
 new ResizeObserver(draw).observe(canvas)
