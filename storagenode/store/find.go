@@ -60,7 +60,7 @@ func (s *Shard) CatalogThrough() (terms, openings uint64, err error) {
 	terms, termsErr := f.lastOfCatalog(&c, in, finding.TermsKey)
 	openings, openingsErr := f.lastOfCatalog(&c, in, finding.OpeningKey)
 	if err := errors.Join(termsErr, openingsErr); err != nil {
-		s.indexer.discard(&c, err)
+		s.indexer.discard(c.resets, err)
 		return v.lastGlobalSeq, v.lastGlobalSeq, nil
 	}
 	s.catalog.Store(&catalogMarks{in, v.lastSeq, terms, openings})
@@ -123,7 +123,7 @@ func (f *finder) attempt(ctx context.Context) (_ *storagepb.Findings, err error)
 	}
 	found, err := f.search(ctx)
 	if errors.Is(err, index.ErrDamaged) {
-		f.shard.indexer.discard(&f.coverage, err)
+		f.shard.indexer.discard(f.resets, err)
 		return nil, errGone
 	}
 	return found, err

@@ -108,7 +108,7 @@ func (g *search) instrument(in *instrument, last uint64) error {
 		}
 		err := g.indexed(min(last, g.through(in)))
 		if errors.Is(err, index.ErrDamaged) {
-			g.shard.indexer.discard(&g.coverage, err)
+			g.shard.indexer.discard(g.resets, err)
 			g.isDamaged, err = true, nil
 		}
 		if err == nil {

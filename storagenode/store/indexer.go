@@ -43,7 +43,7 @@ type indexer struct {
 	lastNumber uint32
 	behind     []*instrument // the streams with records that are not indexed, as far as they were taken from grown
 	builder    index.Builder
-	resets     uint64
+	resets     atomic.Uint64 // read without mu by merges
 }
 
 // indexing is a stream's state in the indexer.
@@ -303,11 +303,10 @@ func (x *indexer) spill() {
 // mergeAll gives up at an error. The next spill or snapshot makes it try again.
 func (x *indexer) mergeAll() {
 	for !x.shard.work.isInterrupted() {
+		resets := x.resets.Load()
 		isDone, err := x.runs.Compact(x.paced(x.shard.paceOfCompaction()))
 		if errors.Is(err, index.ErrDamaged) {
-			x.mu.Lock()
-			x.reset(err)
-			x.mu.Unlock()
+			x.discard(resets, err)
 		} else if err != nil {
 			x.shard.metrics.indexFailures.Add(1)
 		}
@@ -320,7 +319,7 @@ func (x *indexer) mergeAll() {
 // reset begins the index anew. The caller holds mu.
 func (x *indexer) reset(damage error) {
 	x.runs.Reset()
-	x.resets++
+	x.resets.Add(1)
 	x.shard.metrics.indexRebuilds.Add(1)
 	for _, in := range x.set.listed {
 		in.indexing.through = 0
@@ -370,7 +369,7 @@ func (x *indexer) cover() (coverage, error) {
 		return coverage{}, rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "the shard is closed")
 	}
 	x.refresh()
-	c := coverage{set: x.set, numbered: *x.numbered.Load(), resets: x.resets}
+	c := coverage{set: x.set, numbered: *x.numbered.Load(), resets: x.resets.Load()}
 	if len(x.behind) > 0 {
 		c.lags = x.catchUp()
 	}
@@ -428,11 +427,11 @@ func (c *coverage) through(in *instrument) uint64 {
 	return math.MaxUint64
 }
 
-// discard begins the index anew after a search has met damage, unless another one has done that.
-func (x *indexer) discard(c *coverage, damage error) {
+// discard begins the index anew after a search or a merge has met damage, unless it was reset since that one began.
+func (x *indexer) discard(resetsBefore uint64, damage error) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.set != nil && x.resets == c.resets {
+	if x.set != nil && x.resets.Load() == resetsBefore {
 		x.reset(damage)
 	}
 }
