@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -23,6 +24,7 @@ import (
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/keys"
+	"github.com/countinghouse/countinghouse/internal/calls/buffers"
 	"github.com/countinghouse/countinghouse/internal/calls/wire"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -170,14 +172,18 @@ func receive(ctx context.Context, conn *grpc.ClientConn, req *feedpb.FollowReque
 type decoding struct{ encoding.CodecV2 }
 
 func (decoding) Unmarshal(data mem.BufferSlice, to any) error {
-	whole := data.MaterializeToBuffer(mem.DefaultBufferPool())
+	whole := data.MaterializeToBuffer(buffers.Pool)
 	defer whole.Free()
 	return decode(whole.ReadOnlyData(), to.(proto.Message))
 }
 
+// decoders hand out the rest of their blocks to later answers.
+var decoders = sync.Pool{New: func() any { return new(feedwire.Decoder) }}
+
 // decode keeps nothing of data.
 func decode(data []byte, to proto.Message) error {
-	var d feedwire.Decoder
+	d := decoders.Get().(*feedwire.Decoder)
+	defer decoders.Put(d)
 	switch to := to.(type) {
 	case *feedpb.Page:
 		return d.Page(wire.Read(data), to)

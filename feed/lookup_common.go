@@ -27,7 +27,7 @@ func (c *Common) lookUp(ctx context.Context, permit Permit, q *Question) (*feedp
 	if err := q.check(); err != nil {
 		return nil, err
 	}
-	if listed := c.list.Now(); len(listed) == 1 && listed[0].Cluster == c.implied && len(q.Clusters) == 0 {
+	if listed := c.listedFor(ctx); len(listed) == 1 && listed[0].Cluster == c.implied && len(q.Clusters) == 0 {
 		return listed[0].Member.lookUpAlone(ctx, permit, q)
 	}
 	shares, err := c.shares(q)

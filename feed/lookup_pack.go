@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/storagenode/clusters"
 )
 
 const (
@@ -33,7 +34,20 @@ var errAskAlone = errors.New("the question must be asked alone")
 
 type packKey struct{}
 
+// sharedWork is what the questions of a pack do only once.
+type sharedWork struct{ lookAtClusters sync.Once }
+
 func isPacked(ctx context.Context) bool { return ctx.Value(packKey{}) != nil }
+
+// listedFor returns the clusters that were listed when a question arrived, or later.
+func (c *Common) listedFor(ctx context.Context) []clusters.Listed[*cluster] {
+	pack, isInPack := ctx.Value(packKey{}).(*sharedWork)
+	if !isInPack {
+		return c.list.Now()
+	}
+	pack.lookAtClusters.Do(func() { c.list.Now() })
+	return c.list.Last()
+}
 
 // Ask answers in turn if the storage is in this process, and otherwise waits for all answers at once.
 func (s lookupService) Ask(ctx context.Context, pack *feedpb.Questions) (*feedpb.Answers, error) {
@@ -46,7 +60,7 @@ func (s lookupService) Ask(ctx context.Context, pack *feedpb.Questions) (*feedpb
 	if _, err := s.server.viewer(ctx); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(context.WithValue(withArrival(ctx), packKey{}, true), packWait)
+	ctx, cancel := context.WithTimeout(context.WithValue(withArrival(ctx), packKey{}, new(sharedWork)), packWait)
 	defer cancel()
 	answers := make([]*feedpb.Answer, len(pack.Questions))
 	var bytes atomic.Int64

@@ -55,7 +55,7 @@ func (s Source) choose(_ context.Context, _ Viewer, c choice) ([]asked, error) {
 }
 
 func (c *Common) choose(ctx context.Context, permit Permit, ch choice) (all []asked, _ error) {
-	listed := c.list.Now()
+	listed := c.listedFor(ctx)
 	hasNoList := len(listed) == 1 && listed[0].Cluster == c.implied && len(ch.names) == 0
 	shares, err := c.shares(&Question{Lookup: Holdings, Clusters: ch.names})
 	if err != nil {

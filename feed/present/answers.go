@@ -179,7 +179,7 @@ func (s *State) Holdings(v Viewer, account string) (*feedpb.HoldingsResponse, er
 func (s *State) heldBy(numbers []uint64) (balances []Balance, positions []Position) {
 	for _, n := range numbers {
 		if a := s.holdings.accounts[n]; a != nil {
-			balances, positions = a.appendHeld(balances, positions)
+			balances, positions = a.appendHeld(slices.Grow(balances, 1+len(a.assets)), positions)
 		}
 	}
 	slices.SortFunc(balances, func(a, b Balance) int {

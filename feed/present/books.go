@@ -149,6 +149,7 @@ func (b *book) dropAlias(o *Order) {
 
 func (b *book) addAlias(o *Order) {
 	alias := o.alias()
+	o.isTextAlone = o.ID.Text != "" && alias == 0
 	if alias == 0 {
 		return
 	}
@@ -185,6 +186,8 @@ func (all *orders) put(old, next *Order) {
 	}
 	if old == nil || old.ID != next.ID {
 		b.addAlias(next)
+	} else {
+		next.isTextAlone = old.isTextAlone
 	}
 	all.count++
 	all.bytes += next.bytes()

@@ -59,6 +59,7 @@ type Order struct {
 	IsAmended   bool // by its last event, apart from fills and cancels
 	isFilled    bool // a fill has taken the last of Left
 	isInserted  bool
+	isTextAlone bool // its id is known to be the number of its text, which spares a hash
 	isMixed     bool // it has had both volumes and quantities while the lot counted as 1
 }
 

@@ -6,9 +6,11 @@ import (
 	"maps"
 	"math/big"
 	"strconv"
+	"unsafe"
 
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/internal/calls/wire"
+	"github.com/countinghouse/countinghouse/internal/system/prefetch"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/record/clientid"
 )
@@ -72,7 +74,26 @@ func showAll[T, M any](values []T, show func(*T, *M)) []*M {
 	return list
 }
 
+// load brings some orders into the processor's cache side by side. Each has three parts that lie anywhere in memory.
+func load(all []*Order) {
+	for _, o := range all {
+		prefetch.Lines(unsafe.Pointer(o), unsafe.Pointer(&o.Display), unsafe.Pointer(&o.fillPrice), unsafe.Pointer(&o.isTextAlone))
+	}
+	for _, o := range all {
+		e := o.Entry
+		prefetch.Lines(unsafe.Pointer(e), unsafe.Pointer(&e.Client), unsafe.Pointer(&e.Fields), unsafe.Pointer(&e.Trigger))
+	}
+	for _, o := range all {
+		for _, text := range [...]string{o.ID.Text, o.Account.Text} {
+			if text != "" {
+				prefetch.Line(unsafe.Pointer(unsafe.StringData(text)))
+			}
+		}
+	}
+}
+
 func (s *showing) orders(all []*Order) []*feedpb.OrderState {
+	load(all)
 	var account ID // of the previous order
 	var shown, label string
 	return showAll(all, func(o **Order, m *feedpb.OrderState) {
@@ -94,7 +115,11 @@ func (s *showing) order(o *Order, m *feedpb.OrderState) {
 		}
 		return s.fixed(size)
 	}
-	m.OrderId, m.OrderText = s.id(o.ID, record.TextID)
+	if o.isTextAlone {
+		m.OrderId = o.ID.Text
+	} else {
+		m.OrderId, m.OrderText = s.id(o.ID, record.TextID)
+	}
 	m.ClientOrderId, m.ClientOrderText = s.clientID(o.Client)
 	m.Instrument, m.Side, m.Price, m.Status = terms.name, feedpb.Side(o.Side), s.fixed(o.Price), o.status()
 	m.Quantity, m.FilledQuantity, m.AveragePrice = quantity(o.size), quantity(o.filled), s.fixed(o.averagePrice())
