@@ -102,6 +102,27 @@ func TestAnAccountsOrdersIncludeThoseWithoutAnInsert(t *testing.T) {
 	v.expect(orderLookup{ID: "takes"}, `takes buy "" 1; takes buy "" 40`)
 }
 
+func TestAnIDAfterADelistingIsOfAnotherOrder(t *testing.T) {
+	v, number := newOwnOrders(t), countinghouse.MustDecimal
+	trades := uint64(0)
+	fill := func(quantity string) {
+		trades++
+		v.publish(countinghouse.Trade{
+			Instrument: "A", ID: trades, Price: number("5"), Quantity: number(quantity), TakerSide: countinghouse.Buy, MakerOrderID: 1, MakerAccount: 7,
+		})
+	}
+	v.publish(countinghouse.Order{Instrument: "A", ID: 1, Account: 7, Side: countinghouse.Sell, Price: number("5"), Quantity: number("9")})
+	fill("1")
+	for _, quantity := range []string{"2", "4"} {
+		v.publish(countinghouse.Delisting{Instrument: "A"})
+		succeed(t, v.w.List(t.Context(), countinghouse.Listing{Instrument: "A", Tick: number("1")}))
+		fill(quantity)
+	}
+	for _, q := range []orderLookup{{ID: "1"}, {Account: "7"}, {Account: "7", Limit: 1}} {
+		v.expect(q, `1 sell "" 4; 1 sell "" 2; 1 sell "cancelled" 1`)
+	}
+}
+
 func TestAnOrdersStateHasTheEventsUnderBothFormsOfItsID(t *testing.T) {
 	v, number := newOwnOrders(t), countinghouse.MustDecimal
 	for _, id := range []string{"a", "b"} {

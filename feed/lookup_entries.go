@@ -131,7 +131,11 @@ func (l *looking) possibleEntries(ctx context.Context, events [][]record.Record)
 					return nil, err
 				}
 			}
-			if !slices.ContainsFunc(known, func(e mention) bool { return e.precedes(m) }) {
+			continues, err := l.continuesOneOf(ctx, known, m)
+			if err != nil {
+				return nil, err
+			}
+			if !continues {
 				entries = append(entries, m)
 			}
 			earlier[m.key] = append(known, m)
@@ -139,6 +143,16 @@ func (l *looking) possibleEntries(ctx context.Context, events [][]record.Record)
 	}
 	slices.Reverse(entries)
 	return entries, nil
+}
+
+// continuesOneOf reports whether an event is of the same order as one of some earlier ones.
+func (l *looking) continuesOneOf(ctx context.Context, earlier []mention, m mention) (bool, error) {
+	if len(earlier) == 0 || m.isInsert() {
+		return false, nil
+	}
+	delistings, err := l.delistings(ctx, m.Record)
+	delisted := delistings.LastBefore(m.GlobalSeq)
+	return slices.ContainsFunc(earlier, func(e mention) bool { return e.GlobalSeq > delisted && e.precedes(m) }), err
 }
 
 // mentionsBefore returns a few of an order's earlier events. It does not ask the lake, which takes longer than they save.

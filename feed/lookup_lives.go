@@ -82,6 +82,11 @@ func (f *folding) fold(ctx context.Context, instrument record.Symbol, events [][
 	if err != nil {
 		return err
 	}
+	if mayRepeatIDs := terms.IsForeign && len(events) > 1; mayRepeatIDs {
+		if terms.Delistings, err = f.delistings(ctx, &events[0][0]); err != nil {
+			return err
+		}
+	}
 	lives, texts, err := present.Lives(terms, events, func(id, globalSeq uint64) bool {
 		from, isWanted := f.after[orderKey{instrument, id}]
 		return isWanted && globalSeq > from
@@ -127,6 +132,23 @@ func (l *looking) termsOf(ctx context.Context, instrument record.Symbol) (presen
 		terms.Lot = decimal(i.scale.BaseLot, i.scale.Base.Decimals)
 	}
 	return terms, nil
+}
+
+// delistings returns at least those of an event's instrument that precede the event.
+func (l *looking) delistings(ctx context.Context, event *record.Record) (all present.Delistings, _ error) {
+	read := func(state *present.State) (err error) {
+		all, err = state.Delistings(event.Instrument)
+		return err
+	}
+	hasEvent := false
+	err := l.known.present.read(func(state *present.State) error {
+		hasEvent = state.History == l.memory.history && state.Through() >= event.GlobalSeq
+		return read(state)
+	})
+	if err != nil || !hasEvent {
+		err = l.readPresent(withArrival(ctx), read)
+	}
+	return all, err
 }
 
 // allPages repeats a search until that has reached its end. It changes the query's limit and its upper bound.

@@ -195,7 +195,8 @@ func (t *applying) tradingState(r *record.Record) {
 func (t *applying) delist(r *record.Record) {
 	t.count(r)
 	b := t.book(r.Instrument)
-	b.delisted = r.GlobalSeq
+	b.delistings = append(b.delistings, r.GlobalSeq)
+	t.delistings++
 	t.orders.empty(b)
 	for account := range b.holders {
 		t.holdings.forgetPosition(account, b)

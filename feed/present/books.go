@@ -31,9 +31,9 @@ type book struct {
 	unit        Fixed
 	unitThrough uint64
 
-	delisted          uint64 // the global sequence number of its last delisting
-	gaps              Gaps   // since then
-	hasForgottenMixed bool   // see Order.isMixed
+	delistings        Delistings
+	gaps              Gaps // since the last one
+	hasForgottenMixed bool // see Order.isMixed
 
 	orders  map[uint64]*Order // the open and the dormant ones
 	aliases map[uint64]uint64 // the numbers of the orders that have a text too, by record.TextID of that

@@ -4,7 +4,7 @@ package present
 //
 //	offset size  field
 //	     0    4  magic "CHP1"
-//	     4    1  version, 2
+//	     4    1  version, 3
 //	     5       the fields that codec.state lists. Integers are varints, and texts and lists follow their lengths
 //	    -4    4  CRC32C of all bytes before it, little-endian
 //
@@ -23,7 +23,7 @@ import (
 
 const (
 	magic   = "CHP1"
-	version = 2
+	version = 3
 
 	// CheckpointRecordsMin is the fewest records between two checkpoints in a lake. Fewer are folded in a moment.
 	CheckpointRecordsMin = 1 << 16
@@ -221,7 +221,10 @@ func (c *codec) state(s *State) {
 	for i, b := range c.books {
 		c.numbers[b] = uint32(i)
 	}
-	list(c, c.books, c.book, func(b *book) { s.books[b.symbol], c.books = b, append(c.books, b) })
+	list(c, c.books, c.book, func(b *book) {
+		s.books[b.symbol], c.books = b, append(c.books, b)
+		s.delistings += len(b.delistings)
+	})
 	list(c, s.openThenDormant(), c.order, func(o *Order) { s.orders.put(nil, o) })
 	c.holdings(s)
 }
@@ -248,7 +251,12 @@ func (c *codec) book(b *book) {
 	c.fixed(&b.tick, &b.lot)
 	number(c, &b.phase)
 	isPaired := b.pair.Paired()
-	number(c, &b.delisted)
+	if n := c.length(len(b.delistings)); c.reads && n > 0 {
+		b.delistings = make(Delistings, n)
+	}
+	for i := range b.delistings {
+		number(c, &b.delistings[i])
+	}
 	number(c, &b.gaps.Forgotten)
 	c.flags(&isPaired, &b.gaps.TakesLotAsOne, &b.hasForgottenMixed)
 	if isPaired {

@@ -20,6 +20,30 @@ type Terms struct {
 	TickDecimals uint8
 	Lot          string // a decimal; 1 if it is empty
 	IsForeign    bool   // a user's engine writes the records
+	Delistings   Delistings
+}
+
+// Delistings are the global sequence numbers at which an instrument was delisted, the oldest first. Each ends all its orders.
+type Delistings []uint64
+
+// LastBefore returns 0 if none precedes a global sequence number.
+func (d Delistings) LastBefore(globalSeq uint64) uint64 {
+	earlier, _ := slices.BinarySearch(d, globalSeq)
+	if earlier == 0 {
+		return 0
+	}
+	return d[earlier-1]
+}
+
+// Delistings returns those of an instrument. The caller may keep them.
+func (s *State) Delistings(instrument record.Symbol) (Delistings, error) {
+	if s.keepsNothing() {
+		return nil, s.CheckOrders()
+	}
+	if b := s.books[instrument]; b != nil {
+		return b.delistings, nil
+	}
+	return nil, nil
 }
 
 // Wanted reports whether the event at a global sequence number counts for the order with an id.
@@ -39,7 +63,7 @@ type Life struct {
 //
 // Unlike the present, it also has the orders that no event enters, and that only trades and cancels name.
 func Lives(terms Terms, events [][]record.Record, wanted Wanted) (lives []Life, texts []ID, _ error) {
-	b := &book{symbol: terms.Instrument, name: terms.Name, tick: fixedOf(terms.Tick, terms.TickDecimals), lot: one}
+	b := &book{symbol: terms.Instrument, name: terms.Name, tick: fixedOf(terms.Tick, terms.TickDecimals), lot: one, delistings: terms.Delistings}
 	if lot := parse(terms.Lot); lot.isPositive() {
 		b.lot = lot
 	}
@@ -87,6 +111,9 @@ func replayed(b *book, isForeign bool, events [][]record.Record, wanted Wanted) 
 		if !finding.IsTrade(event) && !finding.IsOrderEvent(event) {
 			continue
 		}
+		if b.delistings.LastBefore(event.GlobalSeq) > p.at {
+			p.delist(&s.orders, b)
+		}
 		t.records, p.at = t.records[:0], event.GlobalSeq
 		for i := range found {
 			if r := &found[i]; t.belongsTo(event, r) {
@@ -129,6 +156,17 @@ func (p *replay) apply(all *orders, c *change) {
 	if isReplaced := old != nil && old.GlobalSeq != next.GlobalSeq; isReplaced && old.IsOpen() { // an order ends with the next one that has its id
 		p.lives[beginning{globalSeq: old.GlobalSeq}] = old.after(&change{step: cancel, size: unstated})
 	}
+}
+
+// delist ends all orders, so that a later event with one of their ids is of another.
+func (p *replay) delist(all *orders, b *book) {
+	for _, o := range b.orders {
+		if o.IsOpen() {
+			p.lives[beginning{globalSeq: o.GlobalSeq}] = o.after(&change{step: cancel, size: unstated})
+		}
+	}
+	all.empty(b)
+	clear(p.unentered)
 }
 
 // applyUnentered takes a fill or a cancel. Without an account, it is of the latest order with its id.

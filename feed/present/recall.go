@@ -145,13 +145,13 @@ type recalled struct {
 
 // search is repeated if the events show a text, under which an order may have been entered.
 func (r *recalled) search(ctx context.Context, past Past, through uint64) error {
-	b := r.book
+	b, delisted := r.book, r.book.delistings.LastBefore(through+1)
 	wanted := func(id, globalSeq uint64) bool {
-		return b.delisted < globalSeq && globalSeq <= through && slices.Contains(r.ids, id)
+		return delisted < globalSeq && globalSeq <= through && slices.Contains(r.ids, id)
 	}
 	for searched := 0; searched < len(r.ids); {
 		searched = len(r.ids)
-		events, err := past(ctx, Search{b.symbol, r.ids, b.delisted, through})
+		events, err := past(ctx, Search{b.symbol, r.ids, delisted, through})
 		if err != nil {
 			return err
 		}

@@ -28,6 +28,7 @@ type State struct {
 	moneyDecimals uint8
 	decimals      map[record.Symbol]uint8 // of the assets of our exchange's pairs
 	books         map[record.Symbol]*book
+	delistings    int // of all books
 	orders        orders
 	holdings      holdings
 	hasLateLot    bool // see ErrLateLot
@@ -89,12 +90,12 @@ func (s *State) CheckHoldings() error {
 	return nil
 }
 
-// bookBytes is what an instrument counts. Both parts need the instruments, so they count for each.
-const bookBytes = 400
+// What an instrument and each of its delistings count. Both parts need the instruments, so they count for each.
+const bookBytes, delistingBytes = 400, 16
 
 // keepBounds drops each part that has exceeded its budget.
 func (s *State) keepBounds() {
-	shared := bookBytes * len(s.books)
+	shared := bookBytes*len(s.books) + delistingBytes*s.delistings
 	if !s.orders.isDropped && s.orders.bytes+shared > s.orders.bytesMax {
 		s.dropOrders()
 	}
