@@ -12,7 +12,6 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/record/frame"
 	"github.com/countinghouse/countinghouse/storagenode/finding"
-	"github.com/countinghouse/countinghouse/storagenode/internal/nearby"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/store"
@@ -63,7 +62,7 @@ func (f *finder) Find(ctx context.Context, req *storagepb.FindRequest) (*storage
 }
 
 // guarded returns Find with the checks that a call over a connection passes.
-func (f *finder) guarded() nearby.Find {
+func (f *finder) guarded() func(context.Context, *storagepb.FindRequest) (*storagepb.FindResponse, error) {
 	guard, info := f.server.guard(), &grpc.UnaryServerInfo{FullMethod: storagepb.Finder_Find_FullMethodName}
 	return func(ctx context.Context, req *storagepb.FindRequest) (out *storagepb.FindResponse, err error) {
 		sent, _ := metadata.FromOutgoingContext(ctx)

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode"
+	"github.com/countinghouse/countinghouse/storagenode/internal/nearby"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/transport"
@@ -169,6 +171,34 @@ func TestOtherClustersAreRefused(t *testing.T) {
 		}
 		cancel()
 	}
+}
+
+func TestAnEmbeddedNodeTakesBatchesWithoutAConnection(t *testing.T) {
+	const batches = 300 // more than the server leaves unanswered
+	c := newClusterOf(t, 1, storagenode.Options{IsEmbedded: true}, nil)
+	leader := c.leader()
+	open(t, leader, "A", 1)
+	connect := nearby.At(leader.address).Append
+	_, err := connect(transport.WithIdentity(t.Context(), "other", shardName)).Recv()
+	wantRefusal(t, err, rpcerr.ErrWrongCluster)
+
+	stream := connect(testContext(t))
+	for seq := uint64(1); seq <= batches; seq++ {
+		b := batch(t, "A", 1, seq, 1)
+		if err := stream.Send(b); err != nil {
+			t.Fatal(err)
+		}
+		clear(b)
+	}
+	for seq := uint64(1); seq <= batches; seq++ {
+		if answer, err := stream.Recv(); err != nil || answer.Error != nil || answer.LastSeq != seq {
+			t.Fatalf("batch %d: %v, %v", seq, answer, err)
+		}
+	}
+	c.same("A", batches)
+	leader.stop()
+	_, err = stream.Recv()
+	wantRefusal(t, err, rpcerr.ErrUnavailable)
 }
 
 func TestOneCallOpensSeveralStreams(t *testing.T) {

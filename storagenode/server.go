@@ -68,6 +68,8 @@ type Options struct {
 	ChunkBytes int
 	// Version is the build that Status reports.
 	Version string
+	// IsEmbedded says that the writer runs in this process. It then appends without a connection.
+	IsEmbedded bool
 	// TLS holds the node's certificate and the authorities that it trusts. Clients must
 	// then show a certificate of the cluster, and Access says what they may call. If TLS
 	// is nil, connections are not encrypted and anyone may call anything. The caller must
@@ -118,6 +120,7 @@ type Server struct {
 
 	delivered atomic.Pointer[delivered]
 	mover     *mover
+	ingest    *ingest
 	finder    *finder
 	exporters exporterNotes
 	assigning sync.Mutex // held while the list of instruments is replaced, since a claim reads it first
@@ -136,6 +139,7 @@ func New(r *replica.Replica, o Options) *Server {
 	s.grpc = grpc.NewServer(s.serverOptions()...)
 	r.Transport().Register(s.grpc)
 	in := &ingest{server: s, opening: make(chan struct{}, openStreamsMax)}
+	s.ingest = in
 	storagepb.RegisterIngestServer(s.grpc, in)
 	storagepb.RegisterJournalServer(s.grpc, &journal{server: s, ingest: in})
 	storagepb.RegisterClaimsServer(s.grpc, &claims{server: s, ingest: in})
@@ -193,7 +197,7 @@ func (s *Server) serverOptions() []grpc.ServerOption {
 func (s *Server) Serve(l net.Listener) error {
 	s.mover.started.Do(func() { go s.mover.run(s.stopped) })
 	if s.opts.TLS == nil {
-		withdraw := nearby.Offer(l.Addr().String(), s.finder.guarded())
+		withdraw := nearby.Offer(l.Addr().String(), s.nearby())
 		defer withdraw()
 	}
 	err := s.grpc.Serve(s.limit.Listen(l))
@@ -201,6 +205,14 @@ func (s *Server) Serve(l net.Listener) error {
 		return nil
 	}
 	return err
+}
+
+func (s *Server) nearby() nearby.Node {
+	node := nearby.Node{Find: s.finder.guarded()}
+	if s.opts.IsEmbedded {
+		node.Append = s.ingest.appendDirectly
+	}
+	return node
 }
 
 // Stop stops the server. It ends append streams, tails and Raft's streams at once. Other

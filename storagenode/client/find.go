@@ -264,7 +264,7 @@ func (f *lookup) askJournal(ctx context.Context, req *storagepb.FindRequest) (an
 }
 
 func (f *lookup) call(ctx context.Context, conn *grpc.ClientConn, req *storagepb.FindRequest) (*storagepb.FindResponse, error) {
-	if find := nearby.At(addressOf(conn)); find != nil { // no network can lose the call, so it needs no time-out of its own
+	if find := nearby.At(addressOf(conn)).Find; find != nil { // no network can lose the call, so it needs no time-out of its own
 		return find(ctx, req)
 	}
 	asking, cancel := f.Client.attempt(ctx)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/codec"
+	"github.com/countinghouse/countinghouse/storagenode/internal/nearby"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -122,7 +123,7 @@ type Ack struct {
 // Appender is a stream of batches to a shard's leader. Send and Recv may each be
 // used by one goroutine, at the same time.
 type Appender struct {
-	stream  grpc.BidiStreamingClient[storagepb.AppendRequest, storagepb.AppendResponse]
+	stream  nearby.Appends
 	cancel  context.CancelFunc
 	shard   *shard
 	address string
@@ -144,7 +145,7 @@ func (c *Client) Append(ctx context.Context, shardName string) (*Appender, error
 		}
 		a.address = addressOf(conn)
 		var err error
-		if a.stream, err = storagepb.NewIngestClient(conn).Append(ctx); err == nil {
+		if a.stream, err = openAppends(ctx, conn); err == nil {
 			s.hold(ctx, a.address)
 		}
 		return err
@@ -154,6 +155,23 @@ func (c *Client) Append(ctx context.Context, shardName string) (*Appender, error
 		return nil, fmt.Errorf("append: %w", err)
 	}
 	return a, nil
+}
+
+func openAppends(ctx context.Context, conn *grpc.ClientConn) (nearby.Appends, error) {
+	if open := nearby.At(addressOf(conn)).Append; open != nil {
+		return open(ctx), nil
+	}
+	stream, err := storagepb.NewIngestClient(conn).Append(ctx)
+	return remoteAppends{stream}, err
+}
+
+// remoteAppends packs the batches.
+type remoteAppends struct {
+	grpc.BidiStreamingClient[storagepb.AppendRequest, storagepb.AppendResponse]
+}
+
+func (r remoteAppends) Send(batch []byte) error {
+	return r.SendMsg(codec.ToPack{AppendRequest: &storagepb.AppendRequest{Batch: batch}})
 }
 
 // askForLeader returns nil if the node leads its shard, and is not an abandoned member.
@@ -195,7 +213,7 @@ func (a *Appender) Leader() string { return a.address }
 // while the connection's window is full.
 func (a *Appender) Send(batch []byte) error {
 	defer a.shard.expect(a.address).Stop()
-	return a.stream.SendMsg(codec.ToPack{AppendRequest: &storagepb.AppendRequest{Batch: batch}})
+	return a.stream.Send(batch)
 }
 
 // Recv returns the next answer. After an error the stream is unusable, and the client forgets

@@ -119,7 +119,7 @@ func (e *Embedded) prepare(cluster string) (member.Start, error) {
 		return member.Start{}, fmt.Errorf("%w: the directory must be on a file system that can hold a socket", err)
 	}
 	address := embeddedSocket.String()
-	return member.Start{Listener: l, Beside: e.noteServer, Server: storagenode.Options{Version: version.String()}, Replica: replica.Config{
+	return member.Start{Listener: l, Beside: e.noteServer, Server: storagenode.Options{Version: version.String(), IsEmbedded: true}, Replica: replica.Config{
 		Cluster: cluster, Shard: embeddedName, ID: embeddedName, Address: address, DataDir: filepath.Join(e.dir, embeddedName),
 		Peers: []datadir.Peer{{ID: embeddedName, Address: address}}, Instruments: []record.Symbol{record.MustSymbol(record.AccountStream)},
 		HeartbeatTimeout: 50 * time.Millisecond, // it waits for no other member
