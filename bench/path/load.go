@@ -26,12 +26,21 @@ type connection struct {
 	metrics map[int]string // their addresses for them, as far as they have one
 	// peaks, if set, returns further figures of the time since the load began.
 	peaks func(began time.Time) map[string]float64
+	// held, if set, returns how long the benchmark itself has kept the client from sending. That counts for the rate, but is no wait.
+	held func() time.Duration
 	// counters, if set, returns further figures that only rise.
 	counters func() (map[string]float64, error)
 	// beside, if set, measures something else during the load. The p99 of that is the trial's figure.
 	beside func() (stop func() (*measure.Histogram, error))
 
 	sent int
+}
+
+func (c *connection) heldSoFar() time.Duration {
+	if c.held == nil {
+		return 0
+	}
+	return c.held()
 }
 
 // sendAll sends a number of orders, and waits for their answers.
@@ -82,7 +91,7 @@ func (l *load) measure(c *connection, length time.Duration) (s measure.Sample, e
 	if c.beside != nil {
 		stop = c.beside()
 	}
-	began := time.Now()
+	began, heldBefore := time.Now(), c.heldSoFar()
 	s, orders, err := l.run(c, length*time.Duration(max(l.times, 1)))
 	if stop != nil {
 		other, failed := stop()
@@ -92,6 +101,9 @@ func (l *load) measure(c *connection, length time.Duration) (s measure.Sample, e
 	}
 	if err != nil {
 		return s, err
+	}
+	if c.held != nil {
+		s.More[results.Held] = (c.held() - heldBefore).Seconds() / time.Since(began).Seconds()
 	}
 	after, err := c.usage()
 	for name, cost := range after.costs {
@@ -136,7 +148,7 @@ func (l *load) drive(c *connection, length time.Duration) (latency *measure.Hist
 	for took < length || len(flying) > 0 {
 		for took < length && len(flying) < l.window {
 			c.sent++
-			flying[c.sent] = time.Since(start)
+			flying[c.sent] = time.Since(start) - c.heldSoFar()
 			if err := c.send(c.sent); err != nil {
 				return nil, 0, err
 			}
@@ -151,7 +163,7 @@ func (l *load) drive(c *connection, length time.Duration) (latency *measure.Hist
 		}
 		delete(flying, id)
 		took = time.Since(start)
-		latency.Record(took - sent)
+		latency.Record(max(0, took-c.heldSoFar()-sent))
 	}
 	if c.drain != nil {
 		err = c.drain()

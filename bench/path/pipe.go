@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"sort"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -22,6 +23,8 @@ type pipe struct {
 	end    func() uint64 // the last durable position
 	stages []stage
 	dirs   []string // of the members
+
+	heldFor atomic.Int64 // see held
 
 	mu     sync.Mutex
 	looks  []look
@@ -51,11 +54,16 @@ func (p *pipe) awaitRoom(ctx context.Context) error {
 		if !isFull || err != nil {
 			return err
 		}
+		began := time.Now()
 		if !sleep.For(ctx, 5*pollEvery) {
 			return ctx.Err()
 		}
+		p.heldFor.Add(int64(time.Since(began)))
 	}
 }
+
+// held returns how long the writer has waited for room so far.
+func (p *pipe) held() time.Duration { return time.Duration(p.heldFor.Load()) }
 
 func (p *pipe) fail(err error) {
 	p.mu.Lock()

@@ -26,5 +26,8 @@ func TestTheSlowestStageSetsTheRate(t *testing.T) {
 		if n, lag := written.Load(), p.peaks(began)["slow"+results.Thirds[2]]; n < 5900 || n > 6100 || lag < 2 || lag > 8 {
 			t.Errorf("%d records, with a lag of up to %v s", n, lag)
 		}
+		if share := p.held().Minutes() / 10; share < 0.65 || share > 0.68 {
+			t.Errorf("a writer that is three times too quick was held for %.2f of the time", share)
+		}
 	})
 }

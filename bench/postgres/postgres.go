@@ -38,7 +38,10 @@ var (
 )
 
 // postgres is a PostgreSQL server with a venue's tables, and its client.
-type postgres struct{ server }
+type postgres struct {
+	server
+	address string
+}
 
 func startPostgres(ctx context.Context, dir string) (*postgres, error) {
 	p := new(postgres)
@@ -50,6 +53,17 @@ func startPostgres(ctx context.Context, dir string) (*postgres, error) {
 }
 
 func (p *postgres) start(ctx context.Context, dir string) error {
+	if err := p.run(ctx, dir, "initdb", "-U", "bench", "-A", "trust", "-E", "UTF8", "--locale", "C"); err != nil {
+		return err
+	}
+	if _, err := p.pool.Exec(ctx, table); err != nil {
+		return err
+	}
+	return p.openConnections(ctx)
+}
+
+// run fills a new directory with one of PostgreSQL's programs, and starts the server there.
+func (p *postgres) run(ctx context.Context, dir, filler string, fillerArgs ...string) error {
 	programs, err := findPrograms()
 	if err != nil {
 		return err
@@ -63,8 +77,8 @@ func (p *postgres) start(ctx context.Context, dir string) error {
 		cmd.Dir, cmd.SysProcAttr = dir, &syscall.SysProcAttr{Credential: user}
 		return cmd
 	}
-	if out, err := command("initdb", "-U", "bench", "-A", "trust", "-E", "UTF8", "--locale", "C").CombinedOutput(); err != nil {
-		return fmt.Errorf("initdb: %w: %s", err, out)
+	if out, err := command(filler, fillerArgs...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: %s", filler, err, out)
 	}
 	free, err := p.ports.Free(1)
 	if err != nil {
@@ -74,13 +88,8 @@ func (p *postgres) start(ctx context.Context, dir string) error {
 	if p.process, err = child.Start(dir+".log", command("postgres", "-h", host, "-p", port, "-k", "", "-c", "timezone=UTC")); err != nil {
 		return err
 	}
-	if err := p.connect(ctx, free[0], "postgres"); err != nil {
-		return err
-	}
-	if _, err := p.pool.Exec(ctx, table); err != nil {
-		return err
-	}
-	return p.openConnections(ctx)
+	p.address = free[0]
+	return p.connect(ctx, p.address, "postgres")
 }
 
 // openConnections fills the pool, so that no run pays for a connection.
@@ -98,7 +107,8 @@ func (p *postgres) openConnections(ctx context.Context) error {
 // findPrograms returns the directory of initdb and postgres. Debian does not put it into PATH.
 func findPrograms() (string, error) {
 	if initdb, err := exec.LookPath("initdb"); err == nil {
-		return filepath.Dir(initdb), nil
+		initdb, err = filepath.EvalSymlinks(initdb) // the other programs may have no links
+		return filepath.Dir(initdb), err
 	}
 	installed, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // the pattern is valid
 	if len(installed) == 0 {
@@ -186,4 +196,8 @@ func (p *postgres) find(ctx context.Context, query, argument string, keyColumn i
 	})
 }
 
-func (p *postgres) settle(context.Context) error { return nil }
+func (p *postgres) settle(ctx context.Context) error {
+	return p.await(ctx, func(ctx context.Context) error {
+		return p.expect(ctx, "select coalesce(bool_and(replay_lsn >= sent_lsn), true) from pg_stat_replication")
+	})
+}

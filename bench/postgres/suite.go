@@ -31,6 +31,7 @@ type contest struct {
 	trades int           // that are stored before lookups and queries
 
 	instruments []string
+	hasCopies   bool // both systems keep three
 }
 
 // Suite returns the suite "postgres".
@@ -50,6 +51,16 @@ func run(ctx context.Context, b *measure.Bench) error {
 	}
 	if err := c.withBoth(ctx, "writes", c.writes); err != nil {
 		return err
+	}
+	if c.wantsAny(writingNames(results.WithIndexes)) {
+		if err := c.withBoth(ctx, "indexed", c.indexedWrites); err != nil {
+			return err
+		}
+	}
+	if c.wantsAny(writingNames(results.WithThreeCopies)) {
+		if err := c.threeCopies(ctx); err != nil {
+			return err
+		}
 	}
 	if c.wantsAny(readNames()) {
 		if err := c.withBoth(ctx, "reads", c.reads); err != nil {
@@ -93,9 +104,12 @@ func (c *contest) compare(ctx context.Context, what measure.Case, ours, theirs s
 			return sample, errors.Join(err, s.settle(ctx))
 		}
 	}
-	return c.Compare(ctx, what,
-		measure.Contestant{System: results.Up, Ours: true, Durable: "synced by its one member", Run: on(ours)},
-		measure.Contestant{System: results.Postgres, Durable: "synced to its WAL", Run: on(theirs)})
+	we := measure.Contestant{System: results.Up, Ours: true, Durable: "synced by its one member", Run: on(ours)}
+	they := measure.Contestant{System: results.Postgres, Durable: "synced to its WAL", Run: on(theirs)}
+	if c.hasCopies {
+		we.Durable, they.Durable = "synced by two of three members", "synced by the primary and one of two standbys"
+	}
+	return c.Compare(ctx, what, we, they)
 }
 
 // repeat has some callers call a function for the length of a run, and returns the calls a second.

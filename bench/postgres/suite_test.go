@@ -22,7 +22,7 @@ func TestBothSystemsAgreeAndAreInTheTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	report := b.Report(Suite(), measure.Machine{}, time.Now())
-	for _, want := range []string{"| durable trades from 64 callers |", "| durable trades from 64 callers of one Go Writer |", "| a day's fees from fills |", "| an account's last 50 fills |", "| 20 levels of depth |", "| … over HTTP |", "with 2,000 instruments |", "a tenth of the trades"} {
+	for _, want := range []string{"| durable trades from 64 callers |", "| durable trades from 64 callers of one Go Writer |", "1,000 at a time, with indexes |", "one at a time, in three copies |", "| a day's fees from fills |", "| an account's last 50 fills |", "| 20 levels of depth |", "| … over HTTP |", "with 2,000 instruments |", "a tenth of the trades"} {
 		if table := results.Tables(&report); !strings.Contains(table, want) {
 			t.Errorf("no %q in:\n%s", want, table)
 		}

@@ -64,11 +64,15 @@ func (u *up) start(ctx context.Context, dir string, instruments []string) error 
 		return err
 	}
 	u.web = newWeb(free[1])
+	return u.list(ctx, instruments, grpc.WaitForReady(true))
+}
+
+func (u *up) list(ctx context.Context, instruments []string, options ...grpc.CallOption) error {
 	request := new(sidecarpb.ListRequest)
 	for _, name := range instruments {
 		request.Listings = append(request.Listings, &sidecarpb.Listing{Instrument: name, Tick: spot.Tick, Base: "AAA", Quote: "USD", Lot: "0.0001"})
 	}
-	_, err = sidecarpb.NewSidecarClient(u.conn).List(ctx, request, grpc.WaitForReady(true))
+	_, err := sidecarpb.NewSidecarClient(u.conn).List(ctx, request, options...)
 	return err
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/countinghouse/countinghouse"
@@ -35,18 +36,24 @@ func (c *contest) newTrades(random *rand.Rand, n int) []timed {
 	return trades
 }
 
-// writes lets PostgreSQL go without the indexes that the lookups need. It has only its key.
-func (c *contest) writes(ctx context.Context, ours *up, theirs *postgres) error {
-	writer, err := countinghouse.OpenWriter(ctx, countinghouse.WriterOptions{Servers: []string{ours.conn.Target()}})
-	if err != nil {
-		return err
-	}
-	defer writer.Close()
-	for _, w := range []struct {
-		name           string
-		callers, batch int
-		ours           system
-	}{{results.OneAtATime, 1, 1, ours}, {results.ManyCallers, 64, 1, ours}, {results.OneWriter, 64, 1, joined{ours, writer}}, {results.InBatches, 1, 1000, ours}} {
+// A writing is a way to store trades.
+type writing struct {
+	name           string
+	callers, batch int
+	ours           system
+}
+
+// writingsWith returns those by plain gRPC. Their names get a suffix.
+func writingsWith(suffix string, ours system) []writing {
+	return []writing{{results.OneAtATime + suffix, 1, 1, ours}, {results.ManyCallers + suffix, 64, 1, ours}, {results.InBatches + suffix, 1, loadBatch, ours}}
+}
+
+func writingNames(suffix string) []string {
+	return keysOf(writingsWith(suffix, nil), func(w writing) string { return w.name })
+}
+
+func (c *contest) measureWrites(ctx context.Context, all []writing, theirs system) error {
+	for _, w := range all {
 		err := c.compare(ctx, measure.Case{Name: w.name, Unit: "/s"}, w.ours, theirs, func(ctx context.Context, s system) (measure.Sample, error) {
 			calls, err := c.repeat(w.callers, func(random *rand.Rand) error { return s.store(ctx, c.newTrades(random, w.batch)) })
 			return measure.Sample{Value: calls * float64(w.batch)}, err
@@ -54,6 +61,28 @@ func (c *contest) writes(ctx context.Context, ours *up, theirs *postgres) error 
 		if err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// indexedWrites gives PostgreSQL the indexes that its lookups need, as up has its own.
+func (c *contest) indexedWrites(ctx context.Context, ours *up, theirs *postgres) error {
+	if err := c.index(ctx, theirs, slices.Concat(fillsIndexes, otherIndexes)); err != nil {
+		return err
+	}
+	return c.measureWrites(ctx, writingsWith(results.WithIndexes, ours), theirs)
+}
+
+// writes lets PostgreSQL go without the indexes that the lookups need. It has only its key.
+func (c *contest) writes(ctx context.Context, ours *up, theirs *postgres) error {
+	writer, err := countinghouse.OpenWriter(ctx, countinghouse.WriterOptions{Servers: []string{ours.conn.Target()}})
+	if err != nil {
+		return err
+	}
+	defer writer.Close()
+	all := slices.Insert(writingsWith("", ours), 2, writing{results.OneWriter, 64, 1, joined{ours, writer}})
+	if err := c.measureWrites(ctx, all, theirs); err != nil {
+		return err
 	}
 	return c.cost(ctx, results.StoringCost, ours, func(ctx context.Context) (float64, error) {
 		calls, err := c.repeat(1, func(random *rand.Rand) error { return ours.store(ctx, c.newTrades(random, loadBatch)) })

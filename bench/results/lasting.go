@@ -31,6 +31,9 @@ const (
 	Disk        = "disk of all members, MB"
 )
 
+// Held is the share of a run in which the benchmark held the writer back, because a stage lagged too far.
+const Held = "held back"
+
 // Thirds follow the name of such a figure.
 var Thirds = [3]string{" (1/3)", " (2/3)", " (3/3)"}
 
@@ -47,11 +50,23 @@ func writeLasting(b *strings.Builder, r *measure.Report) {
 	})
 	writeRatio(b, "Over one minute, the rate of real trades is **%.2f times** that of NATS.", find(r, LastingRate, WholePipe), find(r, LastingRate, PackedNATS))
 	writeRatio(b, "That of bare trades is %.2f times.", find(r, LastingRate, BarePipe), find(r, LastingRate, BareNATS))
+	for _, system := range []string{WholePipe, PackedNATS} {
+		writeHeld(b, find(r, LastingRate, system))
+	}
 	if p := find(r, TenMinutes, WholePipe); p != nil {
 		b.WriteString("\n| Peaks of the ten minutes | First third | Second | Last |\n|---|---|---|---|\n")
 		for _, name := range []string{ShardLag, ConsumerLag, LakeLag, TrimLag, Disk} {
 			fmt.Fprintf(b, "| %s | %.1f | %.1f | %.1f |\n", name, p.More[name+Thirds[0]], p.More[name+Thirds[1]], p.More[name+Thirds[2]])
 		}
 		writeCosts(b, "Processor time per trade in the ten minutes", p, "client", "leader", "followers", "exporter")
+	}
+}
+
+func writeHeld(b *strings.Builder, p *measure.Point) {
+	if p == nil {
+		return
+	}
+	if share, isMeasured := p.More[Held]; isMeasured {
+		fmt.Fprintf(b, "\nThe benchmark held the engine back for %.0f %% of the minute with %s. Apart from that, the p99 until durable was %s.\n", 100*share, p.System, p99(p))
 	}
 }

@@ -19,6 +19,9 @@ const (
 
 	WriterAlone = "the writer's p99 without lookups"
 	StoringCost = "processor time to store a trade"
+	// These two follow the name of a way to write.
+	WithIndexes     = ", with indexes"
+	WithThreeCopies = ", in three copies"
 	// These two precede the name of a lookup.
 	CostOfATenth = "processor time with a tenth of the trades: "
 	CostOfAll    = "processor time: "
