@@ -7,11 +7,15 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/feature"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // AskTimeout bounds one question to a shard.
 const AskTimeout = 5 * time.Second
+
+// namedMax is how many instruments a question to a shard names. For more, it asks about all.
+const namedMax = 1024
 
 // ErrUnowned means that an instrument has no shard yet.
 var ErrUnowned = errors.New("no shard takes its records: add it to one")
@@ -24,8 +28,9 @@ type readiness struct {
 
 // Admission asks each shard once whether it is ready for new instruments.
 type Admission struct {
-	r     *Recorder
-	asked map[string]readiness
+	r           *Recorder
+	instruments []record.Symbol
+	asked       map[string]readiness
 }
 
 // Refusals returns the errors of the shards that have been asked, by their names.
@@ -39,8 +44,8 @@ func (a Admission) Refusals() map[string]error {
 	return all
 }
 
-// Taken returns an error if no shard is ready for a new instrument's records. Listing it too soon would hold up the
-// delivery of all other instruments to their shards. wasListed, if set, reports whether a name was delisted.
+// Taken returns an error if no shard is ready for the records of one of the claimed instruments. Listing it too soon would
+// hold up the delivery of all other instruments to their shards. wasListed, if set, reports whether a name was delisted.
 func (a Admission) Taken(instrument record.Symbol, wasListed func(record.Symbol) bool) error {
 	shard := a.r.client.ShardOf(instrument.String())
 	if shard == nil {
@@ -48,7 +53,7 @@ func (a Admission) Taken(instrument record.Symbol, wasListed func(record.Symbol)
 	}
 	ready, known := a.asked[shard.Name]
 	if !known {
-		ready.owned, ready.err = a.r.ownedBy(shard)
+		ready.owned, ready.err = a.r.ownedBy(shard, a.instruments)
 		a.asked[shard.Name] = ready
 	}
 	err := ready.err
@@ -67,6 +72,11 @@ func (a Admission) Taken(instrument record.Symbol, wasListed func(record.Symbol)
 
 // Claim puts new instruments on the lists of the shards whose patterns match them.
 func (r *Recorder) Claim(instruments []record.Symbol, wait time.Duration) Admission {
+	return r.claim(instruments, wait, 0)
+}
+
+// claim takes a level that all members are known to follow, or 0.
+func (r *Recorder) claim(instruments []record.Symbol, wait time.Duration, followed feature.Level) Admission {
 	byShard := make(map[string][]string)
 	for _, sym := range instruments {
 		if s := r.client.ByPattern(sym.String()); s != nil {
@@ -76,22 +86,28 @@ func (r *Recorder) Claim(instruments []record.Symbol, wait time.Duration) Admiss
 	failed := make(map[string]readiness)
 	for shard, names := range byShard {
 		ctx, cancel := context.WithTimeout(r.alive, wait)
-		err := r.client.Claim(ctx, shard, names)
+		err := r.client.ClaimAt(ctx, shard, names, followed)
 		if cancel(); err != nil {
 			failed[shard] = readiness{err: err}
 		}
 	}
-	return Admission{r, failed}
+	return Admission{r, instruments, failed}
 }
 
-// ownedBy returns the instruments of a shard, or an error if it accepts no writes.
-func (r *Recorder) ownedBy(shard *client.Shard) (map[string]uint64, error) {
+// ownedBy returns at least those of some instruments that a shard has, or an error if it accepts no writes.
+func (r *Recorder) ownedBy(shard *client.Shard, instruments []record.Symbol) (map[string]uint64, error) {
 	ctx, cancel := context.WithTimeout(r.alive, AskTimeout)
 	defer cancel()
 	if err := r.client.Writable(ctx, *shard); err != nil {
 		return nil, err
 	}
-	answer, err := r.client.Listed(ctx, shard.Name)
+	var names []string
+	if len(instruments) <= namedMax {
+		for _, sym := range instruments {
+			names = append(names, sym.String())
+		}
+	}
+	answer, err := r.client.ListedAmong(ctx, shard.Name, names)
 	owned := make(map[string]uint64, len(answer.GetInstruments()))
 	for _, st := range answer.GetInstruments() {
 		if !st.Released {

@@ -11,6 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/internal/system/wallclock"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/feature"
 	"github.com/countinghouse/countinghouse/recorder/history"
 	"github.com/countinghouse/countinghouse/recorder/journal"
 	"github.com/countinghouse/countinghouse/recorder/subscriber"
@@ -97,9 +98,10 @@ func (f *Foreign) reword(err error) error { return journal.ForWriter(err, f.conf
 // JournalFull reports whether the journal has reached its limit, so that nothing may be published.
 func (f *Foreign) JournalFull() bool { return f.isJournalFull.Load() }
 
-// Admit returns an error unless shards are ready for the records of new instruments. It is for one goroutine at a time.
-func (f *Foreign) Admit(instruments []record.Symbol) error {
-	asked := f.Claim(instruments, f.config.StorageWait)
+// Admit returns an error unless shards are ready for the records of new instruments. All members follow a level, unless
+// that is 0. It is for one goroutine at a time.
+func (f *Foreign) Admit(instruments []record.Symbol, followed feature.Level) error {
+	asked := f.claim(instruments, f.config.StorageWait, followed)
 	for _, sym := range instruments {
 		if err := asked.Taken(sym, nil); err != nil {
 			return fmt.Errorf("instrument %s: %w", sym, err)

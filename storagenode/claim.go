@@ -5,7 +5,10 @@ import (
 	"slices"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/feature"
+	"github.com/countinghouse/countinghouse/storagenode/statemachine"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 )
 
 // claims serves storagepb.ClaimsServer.
@@ -26,15 +29,20 @@ func (c *claims) Claim(ctx context.Context, req *storagepb.ClaimRequest) (*stora
 	}
 	c.server.assigning.Lock()
 	defer c.server.assigning.Unlock()
+	if _, err := c.ingest.admit(ctx, nil); err != nil {
+		return nil, asStatus(err)
+	}
 	view, err := c.server.replica.Read(ctx, false)
 	if err != nil {
 		return nil, asStatus(err)
 	}
+	listed := view.Shard.Listed()
+	if feature.Level(req.Followed) >= feature.OneForm && mayExtend(listed, len(wanted)) {
+		view.Release()
+		return new(storagepb.ClaimResponse), asStatus(c.server.replica.Commit(ctx, statemachine.ExtendEntry(wanted), 0))
+	}
 	owned, delisted := view.Shard.Owned(), view.Shard.Delisted()
 	view.Release()
-	if _, err := c.ingest.admit(ctx, nil); err != nil {
-		return nil, asStatus(err)
-	}
 	owned = slices.DeleteFunc(slices.Clone(owned), func(sym record.Symbol) bool {
 		_, is := delisted[sym]
 		return is
@@ -47,4 +55,13 @@ func (c *claims) Claim(ctx context.Context, req *storagepb.ClaimRequest) (*stora
 		}
 	}
 	return new(storagepb.ClaimResponse), asStatus(err)
+}
+
+// replaceEvery is how often a long list is replaced as a whole, which also releases the instruments that have ended.
+const replaceEvery = 1024
+
+// mayExtend reports whether a claim may just add some instruments to a list of a length.
+func mayExtend(listed, claimed int) bool {
+	isLong, isDue := listed >= replaceEvery, listed/replaceEvery != (listed+claimed)/replaceEvery
+	return isLong && !isDue && listed+claimed <= sharddir.InstrumentsMax
 }

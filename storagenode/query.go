@@ -370,6 +370,13 @@ func (q *query) Instruments(ctx context.Context, req *storagepb.InstrumentsReque
 	if err != nil && req.Instrument != "" {
 		return nil, err
 	}
+	named, err := assignable(req.Among)
+	if err != nil {
+		return nil, err
+	}
+	if req.Instrument != "" {
+		named = append(named, only)
+	}
 	began := time.Now()
 	if req.WaitMillis > 0 {
 		q.server.await(ctx, req.WaitMillis, req.Stale, func(applied uint64) bool { return applied > req.AfterIndex })
@@ -384,7 +391,7 @@ func (q *query) Instruments(ctx context.Context, req *storagepb.InstrumentsReque
 		if err := view.Shard.CheckHere(only); err != nil {
 			return nil, asStatus(err)
 		}
-		if out := q.instruments(view, moves, req, only); view.Shard.Moves() == moves {
+		if out := q.instruments(view, moves, req, named); view.Shard.Moves() == moves {
 			if req.Account != 0 {
 				out.Instruments = slices.DeleteFunc(out.Instruments, func(st *storagepb.InstrumentStats) bool {
 					return st.LastTime < req.Since || lacksAccount(ctx, view.Shard, st.Instrument, req.Account)
@@ -407,7 +414,7 @@ func lacksAccount(ctx context.Context, shard *store.Shard, stream string, accoun
 }
 
 // instruments returns an answer that holds unless moves has changed meanwhile.
-func (q *query) instruments(view *statemachine.View, moves *storagepb.MoveState, req *storagepb.InstrumentsRequest, only record.Symbol) *storagepb.InstrumentsResponse {
+func (q *query) instruments(view *statemachine.View, moves *storagepb.MoveState, req *storagepb.InstrumentsRequest, named []record.Symbol) *storagepb.InstrumentsResponse {
 	out := &storagepb.InstrumentsResponse{AppliedIndex: view.AppliedIndex, MovesIndex: moves.GetIndex(), CompleteThrough: q.server.completeThrough(view.Shard)}
 	out.IdentityBytes = view.Shard.Identity().Bytes()
 	out.PersistedThrough, out.DeliveryEpoch = view.Shard.Mark(store.Delivered)
@@ -415,14 +422,18 @@ func (q *query) instruments(view *statemachine.View, moves *storagepb.MoveState,
 		out.PersistedThrough = min(out.PersistedThrough, leaving.Through)
 	}
 	var list []store.Stats
-	if req.Instrument == "" {
+	if len(named) == 0 {
 		list, out.OmittedSum = view.Shard.Instruments(req.FromGlobalSeq)
 	}
-	// The mark of a restore is never omitted: it says that the other streams are incomplete.
-	for _, sym := range []record.Symbol{only, restoreStream} {
-		if st, err := view.Shard.Stats(sym); err == nil && !slices.ContainsFunc(list, func(st store.Stats) bool { return st.Instrument == sym }) {
+	for _, sym := range named {
+		if st, err := view.Shard.Stats(sym); err == nil {
 			list = append(list, st)
 		}
+	}
+	// The mark of a restore is never omitted: it says that the other streams are incomplete.
+	hasMark := slices.ContainsFunc(list, func(st store.Stats) bool { return st.Instrument == restoreStream })
+	if mark, err := view.Shard.Stats(restoreStream); err == nil && !hasMark {
+		list = append(list, mark)
 	}
 	for i := range list {
 		out.Instruments = append(out.Instruments, statsProto(&list[i]))

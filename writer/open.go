@@ -329,9 +329,11 @@ func (w *Writer) note() {
 	defer w.mu.Unlock()
 	w.stateEngineName()
 	w.restate()
-	if w.mark(); w.noted != nil || w.unmarked > 0 || w.notedAt == w.lastMark.GlobalSeq {
+	w.ticksSinceNoted++
+	if w.mark(); w.noted != nil || w.unmarked > 0 || w.notedAt == w.lastMark.GlobalSeq || !w.isWorthNoting() {
 		return
 	}
+	w.ticksSinceNoted = 0
 	w.notedAt, w.noted = w.lastMark.GlobalSeq, &engine.State{
 		History: w.recorder.Client().History(), Mark: w.lastMark, Owners: w.owners.list, Restated: w.restated, Formers: w.formers.Copy(),
 		Streams: make(map[record.Symbol]engine.Stream, len(w.streams)), Terms: make(map[record.Symbol]catalog.Terms, len(w.described)),
@@ -344,6 +346,15 @@ func (w *Writer) note() {
 			w.noted.Terms[s.symbol] = s.stated
 		}
 	}
+}
+
+// streamsPerTick is how many streams a writer copies for each keepEvery, while it gets fewer records than it has streams.
+const streamsPerTick = 1024
+
+// isWorthNoting keeps many streams from being copied for few records. Until the next copy, the journal keeps those.
+func (w *Writer) isWorthNoting() bool {
+	hasManyRecords := w.lastMark.GlobalSeq-w.notedAt >= uint64(len(w.streams))
+	return w.notedAt == 0 || hasManyRecords || w.ticksSinceNoted*streamsPerTick >= len(w.streams)
 }
 
 // checkpoint saves the noted state once it is durable, and lets the journal be trimmed up to there.

@@ -71,9 +71,10 @@ type Writer struct {
 	slow   sync.Mutex                    // held by the calls that read storage
 	window atomic.Pointer[engine.Window] // of the last comparison
 
-	noted   *engine.State // see note
-	notedAt uint64
-	cache   engine.Cache
+	noted           *engine.State // see note
+	notedAt         uint64
+	ticksSinceNoted int
+	cache           engine.Cache
 
 	stopped  chan struct{}
 	keeping  sync.WaitGroup

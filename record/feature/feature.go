@@ -22,6 +22,8 @@ const (
 	Packed Level = 6
 	// AsSent adds a foreign engine's events with quantities, its rejections and other events, and tagged texts.
 	AsSent Level = 7
+	// OneForm gives each of a foreign engine's trades and orders one type, with a volume or a quantity. A trade holds its fees.
+	OneForm Level = 8
 
 	// Newest is the level that every cluster stores. Members of v0.8 refuse a higher number.
 	Newest = Named

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/feature"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -61,10 +62,15 @@ func (m *Map) Naming(instruments iter.Seq[record.Symbol]) *Map {
 
 // Claim adds instruments to a shard's list. The caller must know that no other shard has records of them.
 func (c *Client) Claim(ctx context.Context, shardName string, instruments []string) error {
+	return c.ClaimAt(ctx, shardName, instruments, 0)
+}
+
+// ClaimAt is Claim by a caller who knows that all members follow a level. Beside many instruments it costs far less.
+func (c *Client) ClaimAt(ctx context.Context, shardName string, instruments []string, followed feature.Level) error {
 	return c.route(c.markUnnamed(ctx, shardName), shardName, Replica{}, func(ctx context.Context, conn *grpc.ClientConn) error {
 		ctx, cancel := c.attempt(ctx)
 		defer cancel()
-		_, err := storagepb.NewClaimsClient(conn).Claim(ctx, &storagepb.ClaimRequest{Instruments: instruments})
+		_, err := storagepb.NewClaimsClient(conn).Claim(ctx, &storagepb.ClaimRequest{Instruments: instruments, Followed: uint32(followed)})
 		return err
 	})
 }

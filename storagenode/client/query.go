@@ -196,6 +196,11 @@ func (c *Client) Listed(ctx context.Context, shardName string) (*storagepb.Instr
 	return c.instruments(ctx, shardName, Replica{}, new(storagepb.InstrumentsRequest))
 }
 
+// ListedAmong is Listed, but may leave out all instruments except some.
+func (c *Client) ListedAmong(ctx context.Context, shardName string, instruments []string) (*storagepb.InstrumentsResponse, error) {
+	return c.instruments(ctx, shardName, Replica{}, &storagepb.InstrumentsRequest{Among: instruments})
+}
+
 // StreamsOf returns the streams of all shards that may have records of an account, and end at or after a time in Unix
 // nanoseconds.
 func (c *Client) StreamsOf(ctx context.Context, account uint64, since int64) (streams []string, err error) {

@@ -27,6 +27,7 @@ import (
 //	packed batch the same in its packed form
 //	open stream  16 bytes instrument, 8 bytes epoch (little-endian)
 //	set owned    16 bytes for each instrument, in any order
+//	extend       the same
 //	trim         see store.AppendTrims
 //	stubs        see sharddir.Stubs.Append
 //	others       see journal.go, move.go and identity.go
@@ -55,7 +56,9 @@ const (
 	commandIdentity commandKind = 14
 	commandOfLake   commandKind = 15
 
-	lastCommand = commandOfLake
+	commandExtend commandKind = 16 // only once all members know feature.OneForm
+
+	lastCommand = commandExtend
 )
 
 const (
@@ -106,6 +109,11 @@ func SetOwnedEntry(instruments []record.Symbol) raft.Log {
 		data = append(data, sym[:]...)
 	}
 	return raft.Log{Data: data, Extensions: ownedExtensions}
+}
+
+// ExtendEntry returns the log entry that adds instruments to the list.
+func ExtendEntry(instruments []record.Symbol) raft.Log {
+	return entryOf(commandExtend, SetOwnedEntry(instruments).Data)
 }
 
 // TrimEntry returns the log entry that trims streams.
@@ -184,7 +192,7 @@ func CheckCommand(l *raft.Log) error {
 		_, err = parseBatch(kind, l)
 	case commandOpenStream:
 		_, _, err = parseOpen(l)
-	case commandSetOwned:
+	case commandSetOwned, commandExtend:
 		_, err = parseOwned(l)
 	case commandStubs:
 		_, err = parseStubs(l)

@@ -907,8 +907,10 @@ type InstrumentsRequest struct {
 	FromGlobalSeq uint64 `protobuf:"varint,5,opt,name=from_global_seq,json=fromGlobalSeq,proto3" json:"from_global_seq,omitempty"`
 	// If not 0, the answer may omit the instruments in which the shard has no record of this account, and those whose last
 	// record is before since, in Unix nanoseconds. omitted_sum does not count them.
-	Account       uint64 `protobuf:"varint,6,opt,name=account,proto3" json:"account,omitempty"`
-	Since         int64  `protobuf:"varint,7,opt,name=since,proto3" json:"since,omitempty"`
+	Account uint64 `protobuf:"varint,6,opt,name=account,proto3" json:"account,omitempty"`
+	Since   int64  `protobuf:"varint,7,opt,name=since,proto3" json:"since,omitempty"`
+	// As instrument, for several. One that has moved away is omitted, and is no error.
+	Among         []string `protobuf:"bytes,8,rep,name=among,proto3" json:"among,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -990,6 +992,13 @@ func (x *InstrumentsRequest) GetSince() int64 {
 		return x.Since
 	}
 	return 0
+}
+
+func (x *InstrumentsRequest) GetAmong() []string {
+	if x != nil {
+		return x.Among
+	}
+	return nil
 }
 
 type InstrumentsResponse struct {
@@ -3371,8 +3380,10 @@ func (*RestoreStubsResponse) Descriptor() ([]byte, []int) {
 }
 
 type ClaimRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Instruments   []string               `protobuf:"bytes,1,rep,name=instruments,proto3" json:"instruments,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Instruments []string               `protobuf:"bytes,1,rep,name=instruments,proto3" json:"instruments,omitempty"`
+	// A feature level that all members are known to follow, or 0. From 8 on, the cost need not follow the length of the list.
+	Followed      uint32 `protobuf:"varint,2,opt,name=followed,proto3" json:"followed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3412,6 +3423,13 @@ func (x *ClaimRequest) GetInstruments() []string {
 		return x.Instruments
 	}
 	return nil
+}
+
+func (x *ClaimRequest) GetFollowed() uint32 {
+	if x != nil {
+		return x.Followed
+	}
+	return 0
 }
 
 type ClaimResponse struct {
@@ -3528,7 +3546,7 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"instrument\x12\x19\n" +
 	"\bfrom_seq\x18\x02 \x01(\x04R\afromSeq\x12\x14\n" +
 	"\x05stale\x18\x03 \x01(\bR\x05stale\x12\x16\n" +
-	"\x06packed\x18\x04 \x01(\bR\x06packed\"\xe4\x01\n" +
+	"\x06packed\x18\x04 \x01(\bR\x06packed\"\xfa\x01\n" +
 	"\x12InstrumentsRequest\x12\x14\n" +
 	"\x05stale\x18\x01 \x01(\bR\x05stale\x12\x1f\n" +
 	"\vwait_millis\x18\x02 \x01(\rR\n" +
@@ -3540,7 +3558,8 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"instrument\x12&\n" +
 	"\x0ffrom_global_seq\x18\x05 \x01(\x04R\rfromGlobalSeq\x12\x18\n" +
 	"\aaccount\x18\x06 \x01(\x04R\aaccount\x12\x14\n" +
-	"\x05since\x18\a \x01(\x03R\x05since\"\xef\x02\n" +
+	"\x05since\x18\a \x01(\x03R\x05since\x12\x14\n" +
+	"\x05among\x18\b \x03(\tR\x05among\"\xef\x02\n" +
 	"\x13InstrumentsResponse\x12K\n" +
 	"\vinstruments\x18\x01 \x03(\v2).countinghouse.storage.v1.InstrumentStatsR\vinstruments\x12#\n" +
 	"\rapplied_index\x18\x02 \x01(\x04R\fappliedIndex\x12\x1f\n" +
@@ -3742,9 +3761,10 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"lastRecord\x12\x14\n" +
 	"\x05chain\x18\x03 \x01(\rR\x05chain\x12\x1b\n" +
 	"\tid_ranges\x18\x04 \x03(\x04R\bidRanges\"\x16\n" +
-	"\x14RestoreStubsResponse\"0\n" +
+	"\x14RestoreStubsResponse\"L\n" +
 	"\fClaimRequest\x12 \n" +
-	"\vinstruments\x18\x01 \x03(\tR\vinstruments\"\x0f\n" +
+	"\vinstruments\x18\x01 \x03(\tR\vinstruments\x12\x1a\n" +
+	"\bfollowed\x18\x02 \x01(\rR\bfollowed\"\x0f\n" +
 	"\rClaimResponse*\xd9\x02\n" +
 	"\x04Code\x12\x14\n" +
 	"\x10CODE_UNSPECIFIED\x10\x00\x12\x13\n" +

@@ -170,12 +170,12 @@ func (s *Shard) plan(index uint64, wanted []record.Symbol) (set *ownedSet, remov
 	if wanted, err = old.withDelisted(wanted, index); err != nil {
 		return nil, nil, false, err
 	}
-	set = &ownedSet{bySymbol: make(map[record.Symbol]*instrument, len(wanted)), moves: old.moves, identity: old.identity}
+	set = &ownedSet{bySymbol: newLayered[record.Symbol](len(wanted)), moves: old.moves, identity: old.identity}
 	for _, sym := range wanted {
 		if err := sym.Check(); err != nil {
 			return nil, nil, false, rpcerr.New(storagepb.Code_CODE_INVALID, "%v", err)
 		}
-		in := old.bySymbol[sym]
+		in := old.bySymbol.get(sym)
 		if in == nil {
 			in, added = s.enlist(sym, index, old.stubs), true
 		}
@@ -183,7 +183,7 @@ func (s *Shard) plan(index uint64, wanted []record.Symbol) (set *ownedSet, remov
 	}
 	var stubs []*sharddir.Manifest
 	for _, in := range old.sorted {
-		if set.bySymbol[in.sym] != nil {
+		if set.bySymbol.get(in.sym) != nil {
 			continue
 		}
 		stub, err := s.stubOf(in, index)
@@ -213,8 +213,9 @@ func (s *Shard) putState(state *sharddir.State) error {
 	if err != nil {
 		return fmt.Errorf("store %s: %w", s.dir, err)
 	}
-	s.state, s.stateWritten = state, written
+	s.state, s.stateWritten, s.listIndex = state, written, max(s.listIndex, state.OwnedIndex)
 	s.covered.Store(state.Covered)
+	s.savedList.Store(state.OwnedIndex)
 	s.indexer.merges.ring() // trims may have become durable, and streams may have left
 	return nil
 }

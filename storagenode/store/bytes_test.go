@@ -204,7 +204,7 @@ func TestDamageIsRemembered(t *testing.T) {
 		},
 		"verify": func(s *Shard) { _, _ = s.Verify(context.Background(), func(sharddir.Finding) {}, nil) },
 		"compaction": func(s *Shard) {
-			in := s.owned.Load().bySymbol[sym]
+			in := s.owned.Load().bySymbol.get(sym)
 			if _, err := s.compactTables(in, in.view.Load().tables); err == nil {
 				t.Error("compacted")
 			} else {
@@ -220,7 +220,7 @@ func TestDamageIsRemembered(t *testing.T) {
 			if err := s.Flush(); err != nil {
 				t.Fatal(err)
 			}
-			path := s.owned.Load().bySymbol[sym].view.Load().tables[0].path
+			path := s.owned.Load().bySymbol.get(sym).view.Load().tables[0].path
 			b, err := durable.ReadFile(fs, path, 1<<20)
 			if err != nil {
 				t.Fatal(err)

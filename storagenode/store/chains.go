@@ -45,7 +45,7 @@ func (s *Shard) Compare(earlier *Shard) Comparison {
 
 func (s *Shard) compareStream(sym record.Symbol, end *view, movesIndex uint64) Comparison {
 	set, v := s.owned.Load(), new(view)
-	if in := set.bySymbol[sym]; in != nil {
+	if in := set.bySymbol.get(sym); in != nil {
 		v = in.view.Load()
 	} else if stub := set.stubs.Find(sym); stub != nil {
 		v = viewOf(stub, nil)

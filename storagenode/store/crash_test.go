@@ -31,7 +31,7 @@ func script(t testing.TB, fs vfs.FS, note func(entry)) error {
 	o := smallOptions(t)
 	o.OnFatal = nil
 	o.MemtableBytesMax, o.FullDiskRetry = 4<<10, time.Millisecond
-	a, b, gone := symbols[0], symbols[2], symbols[3]
+	a, later, b, gone := symbols[0], symbols[1], symbols[2], symbols[3]
 	s, err := Open(fs, "shard", o)
 	if err != nil {
 		return err
@@ -70,6 +70,9 @@ func script(t testing.TB, fs vfs.FS, note func(entry)) error {
 		},
 		func() error { return awaitTrimmed(s) },
 		func() error { return errors.Join(batch(b, 4), apply(entry{sym: b, trim: seqs[b] - 1})) },
+		func() error { // its batch is flushed before anything else writes the list
+			return errors.Join(apply(entry{more: []record.Symbol{later}}), apply(entry{sym: later, epoch: 1}), batch(later, 2), s.flushInstrument(s.find0(later)))
+		},
 		func() error {
 			c := s.Snapshot()
 			defer c.Release()

@@ -151,7 +151,7 @@ func (f *finder) covered() []uint32 {
 	}
 	numbers := f.streams[:0]
 	for _, sym := range [...]record.Symbol{f.q.Instrument, accountStream} {
-		if in := f.set.bySymbol[sym]; in != nil && f.q.Covers(sym) {
+		if in := f.set.bySymbol.get(sym); in != nil && f.q.Covers(sym) {
 			numbers = append(numbers, in.indexing.number[0])
 		}
 	}
@@ -186,7 +186,7 @@ func (f *finder) findEvents(ctx context.Context, events *finding.Events, out *st
 // collect adds the event of an entry, if it is wanted.
 func (f *finder) collect(e *index.Entry, events *finding.Events) error {
 	f.work++
-	in := f.numbered[e.Stream]
+	in := f.numbered.get(e.Stream)
 	if in == nil || f.set.moves.arriving[in.sym] || !f.q.Covers(in.sym) {
 		return nil
 	}
@@ -256,7 +256,7 @@ func (f *finder) findBusts(events, busts *finding.Events, out *storagepb.Finding
 
 // findBust adds the last bust with a key that follows a trade in its stream; see finding.BustKey.
 func (f *finder) findBust(trade *record.Record, key uint64, hasID bool, busts *finding.Events) error {
-	in := f.set.bySymbol[trade.Instrument]
+	in := f.set.bySymbol.get(trade.Instrument)
 	f.busts.Open(f.Snapshot, []finding.Key{{Kind: finding.Bust, Value: key}}, within(in, trade.GlobalSeq))
 	for f.busts.Next() {
 		f.work++

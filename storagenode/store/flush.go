@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"math"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -26,6 +27,9 @@ func (s *Shard) Flush() error {
 	defer s.Hurry()()
 	index := s.applied.Load()
 	set := s.owned.Load()
+	if err := s.saveList(math.MaxUint64); err != nil {
+		return err
+	}
 	cuts := make([]*cut, len(set.sorted))
 	for i, in := range set.sorted {
 		cuts[i] = &cut{in, in.view.Load()}
@@ -57,7 +61,7 @@ func (s *Shard) checkpoint(index uint64) error {
 	if err := s.writable(); err != nil {
 		return err
 	}
-	return s.failUnlessFull(s.writeState(s.state.OwnedIndex, index, s.owned.Load()))
+	return s.failUnlessFull(s.writeState(s.listIndex, index, s.owned.Load()))
 }
 
 // failUnlessFull poisons the shard because of err. A full disk is the exception: then
@@ -71,6 +75,9 @@ func (s *Shard) failUnlessFull(err error) error {
 }
 
 func (s *Shard) flushInstrument(in *instrument) error {
+	if err := s.saveList(in.since); err != nil {
+		return err
+	}
 	in.diskMu.Lock()
 	defer in.diskMu.Unlock()
 	return s.flushLocked(in, in.capture())

@@ -53,7 +53,7 @@ func awaitDurable(t *testing.T, s *Shard, sym record.Symbol, seq uint64) {
 	}
 }
 
-func (s *Shard) find0(sym record.Symbol) *instrument { return s.owned.Load().bySymbol[sym] }
+func (s *Shard) find0(sym record.Symbol) *instrument { return s.owned.Load().bySymbol.get(sym) }
 
 // However little space is free, a flush, a snapshot or a compaction that does not fit
 // changes nothing, and succeeds when there is space.

@@ -28,8 +28,8 @@ const (
 type indexer struct {
 	shard      *Shard
 	runs       *index.Index
-	numbered   atomic.Pointer[map[uint32]*instrument] // the streams of set, by their numbers in the index
-	isBuilding atomic.Bool                            // the index has not come near the streams' ends since the start, or since a reset
+	numbered   atomic.Pointer[layered[uint32]] // the streams of set, by their numbers in the index
+	isBuilding atomic.Bool                     // the index has not come near the streams' ends since the start, or since a reset
 
 	builds, spills, merges bell
 
@@ -78,7 +78,7 @@ func (x *indexer) open(s *Shard) {
 	set, damage := s.owned.Load(), opened.Discarded
 	for _, filed := range opened.Streams {
 		sym, _ := record.MakeSymbol(filed.Name)
-		in := set.bySymbol[sym]
+		in := set.bySymbol.get(sym)
 		if in == nil || in.since != filed.Since {
 			continue
 		}
@@ -141,12 +141,24 @@ func (x *indexer) noteGrown(in *instrument, bytes int64) {
 
 // follow turns to a new list of streams. The caller holds mu.
 func (x *indexer) follow(set *ownedSet) {
-	numbered := make(map[uint32]*instrument, len(set.listed))
-	for _, in := range x.behind {
-		in.indexing.isBehind = false
+	var numbered layered[uint32]
+	if hasOnlyGrown := x.set != nil && x.set.original() == set.original(); hasOnlyGrown {
+		numbered = x.numbered.Load().extended()
+		x.number(set.extension.added[len(x.set.extension.added):], numbered.added)
+	} else {
+		for _, in := range x.behind {
+			in.indexing.isBehind = false
+		}
+		numbered, x.behind = newLayered[uint32](len(set.listed)), nil
+		x.number(set.listed, numbered.base)
 	}
-	x.set, x.behind = set, nil
-	for _, in := range set.listed {
+	x.set = set
+	x.numbered.Store(&numbered)
+}
+
+// number enters streams under their numbers, and gives new ones theirs.
+func (x *indexer) number(streams []*instrument, numbered map[uint32]*instrument) {
+	for _, in := range streams {
 		if in.indexing.number[0] == 0 {
 			x.lastNumber++
 			in.indexing.number[0] = x.lastNumber
@@ -154,7 +166,6 @@ func (x *indexer) follow(set *ownedSet) {
 		numbered[in.indexing.number[0]] = in
 		x.noteBehind(in)
 	}
-	x.numbered.Store(&numbered)
 }
 
 func (x *indexer) noteBehind(in *instrument) {
@@ -181,7 +192,7 @@ func (x *indexer) refresh() {
 	}
 	for _, in := range x.grown {
 		in.indexing.isGrown = false
-		if x.set.bySymbol[in.sym] == in {
+		if x.set.bySymbol.get(in.sym) == in {
 			x.noteBehind(in)
 		}
 	}
@@ -334,8 +345,8 @@ func (x *indexer) reset(damage error) {
 // are gone.
 func (x *indexer) streams() index.Streams {
 	numbered := *x.numbered.Load()
-	all := make(index.Streams, len(numbered))
-	for number, in := range numbered {
+	all := make(index.Streams, numbered.len())
+	for number, in := range numbered.all() {
 		s := index.Stream{Name: in.sym.String(), Since: in.since, Trimmed: in.savedTrim(), Durable: in.savedSeq()}
 		if s.Trimmed < in.indexing.skipped.Load() {
 			s.Durable = 0
@@ -349,7 +360,7 @@ func (x *indexer) streams() index.Streams {
 type coverage struct {
 	*index.Snapshot
 	set      *ownedSet
-	numbered map[uint32]*instrument
+	numbered layered[uint32]
 	lags     []lag // of the served streams; empty unless the index is being built, or records cannot be read
 	resets   uint64
 }
@@ -418,7 +429,7 @@ func (c *coverage) check(covers func(record.Symbol) bool) error {
 
 // through returns a seq up to which the index has a stream's records, if it has not all.
 func (c *coverage) through(in *instrument) uint64 {
-	if c.set.bySymbol[in.sym] != in || c.set.moves.arriving[in.sym] {
+	if c.set.bySymbol.get(in.sym) != in || c.set.moves.arriving[in.sym] {
 		return 0
 	}
 	if i := slices.IndexFunc(c.lags, func(l lag) bool { return l.in == in }); i >= 0 {

@@ -37,11 +37,11 @@ func (s *Shard) Reserve(index uint64) error {
 // HasReserved reports whether Reserve was called.
 func (s *Shard) HasReserved() bool { return s.owned.Load().hasReserved() }
 
-func (o *ownedSet) hasReserved() bool { return o.bySymbol[journalStream] != nil }
+func (o *ownedSet) hasReserved() bool { return o.bySymbol.get(journalStream) != nil }
 
 // Mark returns a mark and the epoch of its writer, or zeros.
 func (s *Shard) Mark(m Mark) (position, epoch uint64) {
-	in := s.owned.Load().bySymbol[record.Symbol(m)]
+	in := s.owned.Load().bySymbol.get(record.Symbol(m))
 	if in == nil {
 		return 0, 0
 	}

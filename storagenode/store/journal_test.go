@@ -36,7 +36,7 @@ func TestDeliveriesAreReplayed(t *testing.T) {
 					t.Fatalf("entry %d: %v, want %v", i+1, err, refusals[i])
 				}
 			}
-			if err := s.flushInstrument(s.owned.Load().bySymbol[flushed]); err != nil {
+			if err := s.flushInstrument(s.owned.Load().bySymbol.get(flushed)); err != nil {
 				t.Fatal(err)
 			}
 			mustClose(t, s)

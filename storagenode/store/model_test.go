@@ -89,10 +89,11 @@ func plainBatch(t testing.TB, sym record.Symbol, epoch, first uint64, n int) rec
 	return batch
 }
 
-// entry is one entry of a test's log. It stands for SetOwned, OpenStream, Append or Trim.
+// entry is one entry of a test's log. It stands for SetOwned, Extend, OpenStream, Append or Trim.
 type entry struct {
 	index uint64
 	own   []record.Symbol // SetOwned
+	more  []record.Symbol // Extend
 	trim  uint64          // Trim: the last record to trim
 	sym   record.Symbol
 	epoch uint64
@@ -104,6 +105,8 @@ func (e *entry) apply(t testing.TB, s *Shard) error {
 	switch {
 	case e.own != nil:
 		return s.SetOwned(e.index, e.own)
+	case e.more != nil:
+		return s.Extend(e.index, e.more)
 	case e.trim != 0:
 		return s.Trim(e.index, []StreamTrim{trimOf(e.sym, e.trim)})
 	case e.first == 0:
@@ -149,7 +152,9 @@ func (m model) apply(e *entry) storagepb.Code {
 				delete(m, sym)
 			}
 		}
-		for _, sym := range e.own {
+	}
+	if listed := slices.Concat(e.own, e.more); e.own != nil || e.more != nil {
+		for _, sym := range listed {
 			if m[sym] == nil {
 				m[sym] = &modelStream{}
 			}
@@ -231,7 +236,7 @@ func (m model) compare(t testing.TB, s *Shard, what string) {
 			if stats.FirstTime != want[0].Time || stats.LastTime != last.Time || stats.LastGlobalSeq != last.GlobalSeq {
 				t.Fatalf("%s: %s: stats %+v", what, sym, stats)
 			}
-			if v := s.owned.Load().bySymbol[sym].view.Load(); v.lastRecord == nil || *v.lastRecord != last {
+			if v := s.owned.Load().bySymbol.get(sym).view.Load(); v.lastRecord == nil || *v.lastRecord != last {
 				t.Fatalf("%s: %s: last record is %v", what, sym, v.lastRecord)
 			}
 		}
@@ -317,6 +322,10 @@ func nextEntry(rng *rand.Rand, m model, index uint64) entry {
 		return e
 	}
 	st := m[e.sym]
+	if st == nil && rng.IntN(4) == 0 {
+		e.more = []record.Symbol{e.sym, symbols[0]}
+		return e
+	}
 	if st == nil {
 		st = &modelStream{}
 	}

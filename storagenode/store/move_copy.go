@@ -35,7 +35,7 @@ func (v *view) end(sym record.Symbol) *storagepb.StreamEnd {
 func (s *Shard) Copies() (ends []*storagepb.StreamEnd) {
 	set := s.owned.Load()
 	for _, sym := range streamsOf(set.moves.state.GetArriving().GetStreams()...) {
-		if in := set.bySymbol[sym]; in != nil {
+		if in := set.bySymbol.get(sym); in != nil {
 			ends = append(ends, in.view.Load().end(sym))
 		}
 	}
@@ -195,7 +195,7 @@ func (s *Shard) Copy(index uint64, pieces []Piece) error {
 		if err := s.awaitRoom(index); err != nil {
 			return err
 		}
-		if in := set.bySymbol[p.sym]; in != nil && (set.moves.arriving[p.sym] || index < set.moves.arrivedAt[p.sym]) {
+		if in := set.bySymbol.get(p.sym); in != nil && (set.moves.arriving[p.sym] || index < set.moves.arrivedAt[p.sym]) {
 			s.copyPiece(index, in, p)
 		}
 	}

@@ -61,11 +61,11 @@ func (s *Shard) changeList(c *moveChange) error {
 	}
 	old := s.owned.Swap(set)
 	for _, sym := range c.wiped {
-		if in := old.bySymbol[sym]; in != nil {
+		if in := old.bySymbol.get(sym); in != nil {
 			in.movedTo.Store(&c.peer)
 		}
 	}
-	set.bySymbol[journalStream].wake() // its readers must notice a freeze
+	set.bySymbol.get(journalStream).wake() // its readers must notice a freeze
 	return s.shed(removed, true)
 }
 
@@ -131,7 +131,7 @@ func (c *moveChange) depart(m *storagepb.Move) {
 // thaw makes frozen streams durable as of index. Otherwise a replay would apply the entries that they have refused.
 func (s *Shard) thaw(index uint64, syms []record.Symbol) error {
 	for _, sym := range syms {
-		if in := s.owned.Load().bySymbol[sym]; in != nil {
+		if in := s.owned.Load().bySymbol.get(sym); in != nil {
 			in.change(index, func(*view) {})
 		}
 	}
@@ -187,14 +187,14 @@ func (s *Shard) planTakeOver(c *moveChange, step *storagepb.MoveStep) {
 	}
 	for _, name := range st.Arriving.Streams {
 		if st.ArrivedAt[name] = c.index; name == record.AccountStream {
-			st.Journal = &storagepb.JournalArrival{Seq: set.bySymbol[journalStream].view.Load().lastSeq, Timeline: step.Timeline, Open: h.GetJournalOpen()}
+			st.Journal = &storagepb.JournalArrival{Seq: set.bySymbol.get(journalStream).view.Load().lastSeq, Timeline: step.Timeline, Open: h.GetJournalOpen()}
 		}
 	}
 	c.identity = s.inherit(c.index, st.Arriving, h.GetIdentity())
 	c.released = slices.DeleteFunc(streamsOf(h.GetReleased()...), func(sym record.Symbol) bool { return !set.moves.arriving[sym] })
 	// The shard's sender has passed these streams by, and must go back for their later records.
 	c.prepare = func() error {
-		mark := set.bySymbol[record.Symbol(Delivered)]
+		mark := set.bySymbol.get(record.Symbol(Delivered))
 		mark.change(c.index, func(v *view) {
 			if h.GetThrough() < v.lastGlobalSeq || v.epoch == 0 && len(set.served()) == 0 {
 				v.lastGlobalSeq = h.GetThrough()
@@ -210,7 +210,7 @@ func (s *Shard) planTakeOver(c *moveChange, step *storagepb.MoveStep) {
 // listAfter returns the list after a change, and the instruments that are no longer part of it.
 func (s *Shard) listAfter(c *moveChange) (set *ownedSet, removed []*instrument, err error) {
 	old := s.owned.Load()
-	kept, wiped := maps.Clone(old.bySymbol), make(map[record.Symbol]bool, len(c.wiped))
+	kept, wiped := maps.Collect(old.bySymbol.all()), make(map[record.Symbol]bool, len(c.wiped))
 	var stubs []*sharddir.Manifest
 	for _, sym := range c.released {
 		stub, err := s.stubOf(kept[sym], c.index)
@@ -232,7 +232,7 @@ func (s *Shard) listAfter(c *moveChange) (set *ownedSet, removed []*instrument, 
 			kept[sym] = s.enlist(sym, c.index, nil)
 		}
 	}
-	set = &ownedSet{bySymbol: make(map[record.Symbol]*instrument, len(kept))}
+	set = &ownedSet{bySymbol: newLayered[record.Symbol](len(kept))}
 	for _, sym := range slices.SortedFunc(maps.Keys(kept), record.Symbol.Compare) {
 		set.add(kept[sym])
 	}

@@ -137,7 +137,7 @@ func (s *Shard) CheckJournalHere() error {
 func (s *Shard) HasJournal() bool { return s.owned.Load().hasJournal() }
 
 func (o *ownedSet) hasJournal() bool {
-	in := o.bySymbol[journalStream]
+	in := o.bySymbol.get(journalStream)
 	return in != nil && !o.moves.arriving[journalStream] && in.view.Load().lastSeq > 0
 }
 
@@ -173,7 +173,7 @@ func (s *Shard) HoldsAny() bool {
 }
 
 func (o *ownedSet) holds(sym record.Symbol) bool {
-	if in := o.bySymbol[sym]; in != nil {
+	if in := o.bySymbol.get(sym); in != nil {
 		return !o.moves.arriving[sym] && (in.view.Load().lastSeq > 0 || sym == accountStream && o.hasJournal())
 	}
 	return o.stubs.Find(sym) != nil
@@ -194,7 +194,7 @@ func (s *Shard) Holdings() *storagepb.ShardHoldings {
 		note(in.sym, set.holds(in.sym))
 	}
 	for _, stub := range set.stubs {
-		if set.bySymbol[stub.Instrument] == nil {
+		if set.bySymbol.get(stub.Instrument) == nil {
 			note(stub.Instrument, true)
 		}
 	}

@@ -88,7 +88,7 @@ func TestATableWithALaterRecordIsNotWrittenAgain(t *testing.T) {
 		defer mustClose(t, s)
 		mustAppend(t, s, 4, 11, 10)
 		noError(t, s.Flush())
-		in := s.owned.Load().bySymbol[sym]
+		in := s.owned.Load().bySymbol.get(sym)
 		_, err := s.compactTables(in, in.view.Load().tables)
 		wantNewer(t, "compaction", err)
 	})

@@ -51,10 +51,11 @@ func (s *Shard) load() error {
 	if err != nil {
 		return err
 	}
-	s.state = state
+	s.state, s.listIndex = state, state.OwnedIndex
 	s.covered.Store(state.Covered)
+	s.savedList.Store(state.OwnedIndex)
 	s.applied.Store(state.Covered)
-	set := &ownedSet{bySymbol: make(map[record.Symbol]*instrument, len(manifests))}
+	set := &ownedSet{bySymbol: newLayered[record.Symbol](len(manifests))}
 	for i, m := range manifests {
 		listed := &state.Instruments[i]
 		in := newInstrument(sharddir.InstrumentPath(s.fs, s.dir, listed.Symbol), listed.Symbol, listed.Since)
@@ -91,7 +92,7 @@ func (s *Shard) adopt(in *instrument, m *sharddir.Manifest) {
 }
 
 func (o *ownedSet) add(in *instrument) {
-	o.bySymbol[in.sym] = in
+	o.bySymbol.base[in.sym] = in
 	o.sorted = append(o.sorted, in)
 	if !IsReserved(in.sym) {
 		o.listed = append(o.listed, in)

@@ -23,7 +23,7 @@ const (
 // part in a journal, because releases without journals cannot read that file.
 func (o *ownedSet) isQuiet(in *instrument, v *view) bool {
 	switch {
-	case o.bySymbol[journalStream] == nil || IsReserved(in.sym) || v.index == in.since:
+	case o.bySymbol.get(journalStream) == nil || IsReserved(in.sym) || v.index == in.since:
 		return false
 	case v.ended():
 		return true

@@ -41,7 +41,7 @@ func (o *ownedSet) setStubs(stubs sharddir.Stubs) error {
 	}
 	o.stubs, o.lastReleased = stubs, nil
 	for _, m := range stubs {
-		if o.bySymbol[m.Instrument] == nil && (o.lastReleased == nil || m.LastGlobalSeq > o.lastReleased.LastGlobalSeq) {
+		if o.bySymbol.get(m.Instrument) == nil && (o.lastReleased == nil || m.LastGlobalSeq > o.lastReleased.LastGlobalSeq) {
 			o.lastReleased = m
 		}
 	}
@@ -61,7 +61,7 @@ func (s *Shard) findReadable(sym record.Symbol) (*instrument, error) {
 	if err := set.moves.checkHere(sym); err != nil {
 		return nil, err
 	}
-	if in := set.bySymbol[sym]; in != nil {
+	if in := set.bySymbol.get(sym); in != nil {
 		return in, nil
 	}
 	if stub := set.stubs.Find(sym); stub != nil {
@@ -83,13 +83,13 @@ func (s *Shard) HasStubs() bool { return len(s.owned.Load().stubs) > 0 }
 // Knows reports whether the shard owns an instrument, or has released it.
 func (s *Shard) Knows(sym record.Symbol) bool {
 	set := s.owned.Load()
-	return !IsReserved(sym) && (set.bySymbol[sym] != nil || set.stubs.Find(sym) != nil)
+	return !IsReserved(sym) && (set.bySymbol.get(sym) != nil || set.stubs.Find(sym) != nil)
 }
 
 // Stub returns the state and the last record of an instrument that the shard has ever released, or a nil record.
 func (s *Shard) Stub(sym record.Symbol) (Stats, *record.Record) {
 	set := s.owned.Load()
-	stub, in := set.stubs.Find(sym), set.bySymbol[sym]
+	stub, in := set.stubs.Find(sym), set.bySymbol.get(sym)
 	if stub == nil {
 		return Stats{}, nil
 	}
@@ -106,7 +106,7 @@ func (s *Shard) Released(after record.Symbol, fromTime int64, limit int) (list [
 		if len(list) == limit {
 			break
 		}
-		if m.LastTime >= fromTime && m.Instrument.Compare(after) > 0 && set.bySymbol[m.Instrument] == nil {
+		if m.LastTime >= fromTime && m.Instrument.Compare(after) > 0 && set.bySymbol.get(m.Instrument) == nil {
 			list = append(list, releasedAs(m).stats())
 		}
 	}
@@ -127,10 +127,10 @@ func (s *Shard) RestoreStubs(index uint64, stubs sharddir.Stubs) error {
 	}
 	old := s.owned.Load()
 	stubs = slices.DeleteFunc(slices.Clone(stubs), func(m *sharddir.Manifest) bool {
-		in := old.bySymbol[m.Instrument]
+		in := old.bySymbol.get(m.Instrument)
 		return IsReserved(m.Instrument) || old.moves.checkHere(m.Instrument) != nil || old.stubs.Find(m.Instrument) != nil || in != nil && in.view.Load().lastSeq > 0
 	})
-	set := &ownedSet{bySymbol: make(map[record.Symbol]*instrument, len(old.sorted)), moves: old.moves, identity: old.identity}
+	set := &ownedSet{bySymbol: newLayered[record.Symbol](len(old.sorted)), moves: old.moves, identity: old.identity}
 	var replaced []*instrument
 	for _, in := range old.sorted {
 		if stubs.Find(in.sym) != nil {

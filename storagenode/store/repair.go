@@ -34,7 +34,7 @@ const (
 // it lacks or cannot read. The records may be wrong; see sstable.Salvager. It never waits for a repair, so members can
 // repair each other at the same time.
 func (s *Shard) Salvage(sym record.Symbol, from, to uint64) (out []record.Record) {
-	in := s.owned.Load().bySymbol[sym]
+	in := s.owned.Load().bySymbol.get(sym)
 	if in == nil || from == 0 || to < from {
 		return nil
 	}

@@ -47,7 +47,7 @@ func peerOf(t *testing.T, s *Shard) Peer {
 func soundPeer(t *testing.T) Peer { return peerOf(t, memberWith(t, vfs.NewMem(), new([]Peer), 333)) }
 
 func tablePath(s *Shard, i int) string {
-	return s.owned.Load().bySymbol[sym].view.Load().tables[i].path
+	return s.owned.Load().bySymbol.get(sym).view.Load().tables[i].path
 }
 
 func contentOf(t *testing.T, s *Shard, path string) []byte {
@@ -118,7 +118,7 @@ func TestAReadRepairsDamageAnywhereInATable(t *testing.T) {
 		if !bytes.Equal(contentOf(t, s, path), good) {
 			t.Fatalf("byte %d: the table differs after its repair", at)
 		}
-		table := s.owned.Load().bySymbol[sym].view.Load().tables[1]
+		table := s.owned.Load().bySymbol.get(sym).view.Load().tables[1]
 		table.mu.Lock()
 		table.closeLocked() // the next flip replaces the file
 		table.mu.Unlock()

@@ -34,18 +34,20 @@ type Shard struct {
 	cache   *tableCache
 	metrics metrics
 
-	owned    atomic.Pointer[ownedSet]
-	applied  atomic.Uint64 // see AppliedIndex
-	covered  atomic.Uint64 // copy of state.Covered, for readers
-	poison   atomic.Pointer[error]
-	faults   faults       // see Damage
-	memBytes atomic.Int64 // total of all memtables
+	owned     atomic.Pointer[ownedSet]
+	applied   atomic.Uint64 // see AppliedIndex
+	covered   atomic.Uint64 // copy of state.Covered, for readers
+	savedList atomic.Uint64 // and of state.OwnedIndex
+	poison    atomic.Pointer[error]
+	faults    faults       // see Damage
+	memBytes  atomic.Int64 // total of all memtables
 
 	// stateMu guards the file SHARD. Lock order: stateMu before an
 	// instrument's locks.
 	stateMu      sync.Mutex
 	state        *sharddir.State
 	stateWritten sharddir.ListedFile
+	listIndex    uint64 // of the last entry that has changed the list; after Extend it is above state.OwnedIndex
 
 	stubList sharddir.StubList // for the file SHARD, here and in snapshots
 
@@ -62,7 +64,7 @@ type Shard struct {
 // ownedSet is the list of the shard's instruments. It never changes once it is
 // published.
 type ownedSet struct {
-	bySymbol map[record.Symbol]*instrument
+	bySymbol layered[record.Symbol]
 	sorted   []*instrument
 	listed   []*instrument // sorted, without the reserved streams
 
@@ -71,6 +73,8 @@ type ownedSet struct {
 
 	moves    moves
 	identity identity
+
+	extension extension
 }
 
 // find returns an instrument of the shard, or CODE_NOT_OWNER. A shard without any
@@ -78,7 +82,7 @@ type ownedSet struct {
 // CODE_UNAVAILABLE.
 func (s *Shard) find(sym record.Symbol) (*instrument, error) {
 	owned := s.owned.Load()
-	if in := owned.bySymbol[sym]; in != nil {
+	if in := owned.bySymbol.get(sym); in != nil {
 		return in, nil
 	}
 	return nil, s.errNotListed(owned, sym)

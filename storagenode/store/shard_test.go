@@ -106,7 +106,7 @@ func TestReplay(t *testing.T) {
 	fs := vfs.NewMem()
 	s := opened(t, fs, "shard", smallOptions(t))
 	mustAppend(t, s, 3, 1, 10)
-	if err := s.flushInstrument(s.owned.Load().bySymbol[sym]); err != nil {
+	if err := s.flushInstrument(s.owned.Load().bySymbol.get(sym)); err != nil {
 		t.Fatal(err)
 	}
 	mustAppend(t, s, 4, 11, 5)
@@ -190,7 +190,7 @@ func TestFlushBeforeReplayClaimsNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	mustAppend(t, s, 5, 1, 10)
-	if err := s.flushInstrument(s.owned.Load().bySymbol[sym]); err != nil {
+	if err := s.flushInstrument(s.owned.Load().bySymbol.get(sym)); err != nil {
 		t.Fatal(err)
 	}
 	mustClose(t, s) // entry 4 is only in the log
@@ -212,7 +212,7 @@ func TestCompactionKeepsTablesFew(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	in := s.owned.Load().bySymbol[sym]
+	in := s.owned.Load().bySymbol.get(sym)
 	waitFor(t, "compactions", func() bool { return len(in.view.Load().tables) < compactionTables })
 	if got := scan(t, s, sym, ScanOptions{}); !slices.Equal(got, makeRecords(sym, 1, 1000)) {
 		t.Errorf("%d records after compactions", len(got))
@@ -315,7 +315,7 @@ func TestSnapshotSurvivesCompactions(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	waitFor(t, "compactions", func() bool { return len(s.owned.Load().bySymbol[sym].view.Load().tables) < compactionTables })
+	waitFor(t, "compactions", func() bool { return len(s.owned.Load().bySymbol.get(sym).view.Load().tables) < compactionTables })
 	if _, err := c.Persist("snap"); err != nil {
 		t.Fatal(err)
 	}
@@ -518,7 +518,7 @@ func TestBackPressure(t *testing.T) {
 	o := smallOptions(t)
 	o.MemtableBytesMax, o.MemtableTotalBytesMax = 1<<30, 8<<10
 	s := opened(t, vfs.NewMem(), "shard", o)
-	in := s.owned.Load().bySymbol[sym]
+	in := s.owned.Load().bySymbol.get(sym)
 	in.diskMu.Lock() // the flush hangs
 	first := uint64(1)
 	for i := uint64(3); s.memBytes.Load() < 2*o.MemtableTotalBytesMax; i++ {

@@ -34,7 +34,7 @@ func (s *Shard) Snapshot() *Snapshot {
 	set := s.owned.Load()
 	c := &Snapshot{shard: s, set: set, index: s.applied.Load(), cuts: make([]*cut, 0, len(set.sorted))}
 	s.stateMu.Lock()
-	c.ownedIndex = s.state.OwnedIndex
+	c.ownedIndex = s.listIndex
 	s.stateMu.Unlock()
 	for _, in := range set.sorted {
 		v := in.capture()
@@ -93,6 +93,9 @@ func (c *Snapshot) Persist(dir string) (sharddir.Listing, error) {
 	}
 	if err := sharddir.Make(fs, dir); err != nil {
 		return sharddir.Listing{}, fmt.Errorf("snapshot: %w", err)
+	}
+	if err := s.saveList(c.ownedIndex); err != nil {
+		return sharddir.Listing{}, err
 	}
 	quiet, others := s.splitQuiet(c.set, c.cuts)
 	parts := make([][]sharddir.ListedFile, len(others))

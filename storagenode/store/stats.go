@@ -104,7 +104,7 @@ func (s *Shard) Watch(sym record.Symbol) (<-chan struct{}, error) {
 		return nil, err
 	}
 	c := in.watched()
-	if s.work.stopped() || !in.released && s.owned.Load().bySymbol[sym] != in { // the last wake may have come before watched
+	if s.work.stopped() || !in.released && s.owned.Load().bySymbol.get(sym) != in { // the last wake may have come before watched
 		in.wake()
 	}
 	return c, nil

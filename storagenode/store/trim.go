@@ -83,7 +83,7 @@ func (s *Shard) PlanTrim(sym record.Symbol, seq uint64, chain uint32, where stri
 // and SetOwned can release it. A shard that takes no part in a journal only trims: its members may be too old.
 func (s *Shard) PlanEnd(sym record.Symbol, seq uint64, chain uint32, where string) (StreamTrim, error) {
 	t, err := s.PlanTrim(sym, seq, chain, where)
-	in := s.owned.Load().bySymbol[sym]
+	in := s.owned.Load().bySymbol.get(sym)
 	if err != nil || in == nil || !s.HasReserved() {
 		return t, err
 	}

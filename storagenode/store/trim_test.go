@@ -48,7 +48,7 @@ func tableFiles(t *testing.T, s *Shard) []string {
 func TestATrimAsksForNoFlush(t *testing.T) {
 	s := trimmable(t, vfs.NewMem())
 	defer mustClose(t, s)
-	in := s.owned.Load().bySymbol[sym]
+	in := s.owned.Load().bySymbol.get(sym)
 	in.diskMu.Lock() // a flush that has begun waits here
 	err := s.Trim(14, []StreamTrim{trimOf(sym, 35)})
 	mustAppend(t, s, 15, 111, 10)

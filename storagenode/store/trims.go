@@ -78,7 +78,7 @@ func (s *Shard) noteTrims(out *storagepb.Findings, set *ownedSet, q *finding.Que
 
 // trimOf returns the trim of a served or released stream, or nil.
 func (o *ownedSet) trimOf(sym record.Symbol) *sharddir.Trim {
-	if in := o.bySymbol[sym]; in != nil && !o.moves.arriving[sym] && !IsReserved(sym) {
+	if in := o.bySymbol.get(sym); in != nil && !o.moves.arriving[sym] && !IsReserved(sym) {
 		return in.view.Load().trim
 	}
 	if stub := o.stubs.Find(sym); stub != nil {
