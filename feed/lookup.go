@@ -84,6 +84,8 @@ type entry struct {
 	rank    rank
 	time    int64
 	records int // about as many as it was made from
+
+	isRepeated bool // an imported trade that an engine has too
 }
 
 // sheet is a page of one cluster. It has all ranks from next on, up to the one that was asked for.
@@ -210,6 +212,7 @@ type looking struct {
 	twin   *twin // of the question's id; nil before the first search
 
 	sequelsWanted uint32 // by the last search of an account's orders
+	hiddenFrom    uint64 // the first record of an import that has not ended, or 0
 
 	// Of the last search.
 	answer *client.Found

@@ -88,7 +88,7 @@ func (l *looking) suspects(ctx context.Context, h *hits) ([][]record.Record, err
 	if err != nil {
 		return nil, err
 	}
-	all = append(all, h.busts...)
+	all = slices.DeleteFunc(append(all, h.busts...), l.isHidden)
 	mayBeSplit, err := l.mayBeSplit(ctx, catalog.TradeID)
 	if err != nil {
 		return nil, err

@@ -18,8 +18,9 @@ type share struct {
 	*cluster
 	before rank
 	*sheet
-	taken   int  // entries of the sheet that are on the page
-	isOlder bool // it was not searched, because all of it is older than the page
+	engines []*cluster // the selected ones that may have its trades too
+	taken   int        // entries of the sheet that are on the page
+	isOlder bool       // it was not searched, because all of it is older than the page
 }
 
 // lookUp is Source.lookUp for a list of clusters. Its Page.next has a rank for each cluster with older events, as "name:rank,name:rank".
@@ -34,6 +35,7 @@ func (c *Common) lookUp(ctx context.Context, permit Permit, q *Question) (*feedp
 	if err != nil {
 		return nil, err
 	}
+	c.pairWithEngines(q, shares)
 	if err := searchAll(ctx, permit, q, shares); err != nil {
 		return nil, err
 	}
@@ -82,7 +84,9 @@ func timeOfLast(shares []*share, limit int) (time int64, isFull bool) {
 	var times []int64
 	for _, s := range shares {
 		for i := range s.entries {
-			times = append(times, s.entries[i].time)
+			if !s.entries[i].isRepeated {
+				times = append(times, s.entries[i].time)
+			}
 		}
 	}
 	if len(times) < limit {
@@ -196,6 +200,9 @@ func (s *share) search(ctx context.Context, permit Permit, q *Question) error {
 	if err == nil {
 		s.sheet, err = from.(searchable).sheet(ctx, Viewer{All: true}, q, s.before)
 	}
+	if err == nil {
+		err = s.markRepeated(ctx, permit)
+	}
 	if err != nil {
 		return status.Errorf(status.Code(err), "cluster %s: %s", s.Name, status.Convert(err).Message())
 	}
@@ -218,7 +225,9 @@ func joinShares(shares []*share, limit int) *feedpb.Page {
 		if records > pageRecordsMax {
 			break
 		}
-		s.entries[s.taken].addTo(page, s.Name)
+		if !s.entries[s.taken].isRepeated {
+			s.entries[s.taken].addTo(page, s.Name)
+		}
 		s.taken++
 	}
 	var next, omissions []string

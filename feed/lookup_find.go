@@ -87,6 +87,9 @@ func (l *looking) find(ctx context.Context, query *storagepb.FindQuery) (*hits, 
 		return l.findInLake(ctx, &lakeSearch{query: query})
 	}
 	h, err := l.findInShards(ctx, query)
+	if err == nil && !l.sparesLake {
+		h, err = l.withoutOpenImport(ctx, h, query)
+	}
 	if err != nil || l.sparesLake {
 		return h, err
 	}

@@ -44,6 +44,7 @@ type memory struct {
 	origin  uint64 // of the journal
 
 	engine      atomic.Pointer[engine] // nil until it is known
+	engineName  atomic.Pointer[string] // likewise
 	instruments sync.Map               // a *listed for each record.Symbol
 	assets      sync.Map               // a *catalog.Asset for each record.Symbol
 	learned     atomic.Int64

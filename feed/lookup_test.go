@@ -138,3 +138,65 @@ func TestLookupsAreBounded(t *testing.T) {
 		}
 	})
 }
+
+// traded is a cluster of trades, the oldest first. It finds one at a time.
+type traded struct {
+	origin
+	trades []*feedpb.Event
+}
+
+// tradesOf takes trades such as "A,7,20.5,3": the instrument, the id, the price and the seconds.
+func tradesOf(t *testing.T, list string) *traded {
+	c := new(traded)
+	for i, text := range strings.Fields(list) {
+		e, trade := &feedpb.Event{GlobalSeq: uint64(i + 1)}, new(feedpb.Trade)
+		if _, err := fmt.Sscan(strings.ReplaceAll(text, ",", " "), &e.Instrument, &trade.TradeId, &trade.Price, &e.Time); err != nil {
+			t.Fatal(err)
+		}
+		e.Time, e.Body = 17e17+e.Time*1e9, &feedpb.Event_Trade{Trade: trade}
+		c.trades = append(c.trades, e)
+	}
+	return c
+}
+
+func (c *traded) sheet(_ context.Context, _ Viewer, q *Question, before rank) (*sheet, error) {
+	for _, e := range slices.Backward(c.trades) {
+		f := &feedpb.Found{Event: e}
+		hasID := q.ID == 0 || q.ID == e.GetTrade().TradeId
+		isSought := q.Lookup == Fills || hasID && q.Instrument == e.Instrument
+		if isSought && rankOf(f) < before && q.covers(e.Time) {
+			return &sheet{entries: []entry{{found: f, rank: rankOf(f), time: e.Time}}, next: rankOf(f)}, nil
+		}
+	}
+	return new(sheet), nil
+}
+
+func TestAnImportedTradeThatAnEngineHasIsFoundOnce(t *testing.T) {
+	common := commonOf(map[string]origin{
+		"history":   tradesOf(t, "A,1,5,1 A,2,5,2 A,3,5,3 B,4,5,4 A,5,5,5 A,6,5,7"),
+		"history-x": tradesOf(t, "A,2,5,6"),
+		"spot":      tradesOf(t, "A,6,5,49 A,2,5.00,50 A,3,6,51 A,4,5,52 A,5,5,65"),
+	})
+	for selected, want := range map[string]string{
+		"":        "spot 5,spot 4,spot 3,spot 2,spot 6,history-x 2,history 5,history 4,history 3,history 1",
+		"history": "history 6,history 5,history 4,history 3,history 2,history 1",
+	} {
+		var got []string
+		for q, isFirst := (&Question{ID: 1, Clusters: strings.Fields(selected)}), true; isFirst || q.Before != ""; isFirst = false {
+			page, err := common.lookUp(t.Context(), Everybody, q)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if isFirst && len(page.Found) == 0 {
+				t.Errorf("%q: the first page is empty", selected)
+			}
+			for _, f := range page.Found {
+				got = append(got, fmt.Sprint(f.Cluster, " ", f.Event.GetTrade().TradeId))
+			}
+			q.Before = page.Next
+		}
+		if text := strings.Join(got, ","); text != want {
+			t.Errorf("%q: %s", selected, text)
+		}
+	}
+}

@@ -1,17 +1,18 @@
 package query
 
 // A venue's own history continues the markets of its engine: see foreign.OwnVenue. In the common view, such a market is listed
-// once, a bar has the trades of both clusters, and a trade that both have counts once. A statement that reads only one of the two
-// clusters gets that cluster's own part.
+// once, and a bar has the trades of both clusters. A trade that both have counts once in any market: see imports.ClockSlack.
+// A statement that reads only one of the two clusters gets that cluster's own part.
 
 import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/imports"
+	"github.com/countinghouse/countinghouse/storagenode/clusters"
 	foreign "github.com/countinghouse/countinghouse/writer/engine"
 )
 
@@ -20,6 +21,9 @@ const repeatedMacro = "internal_is_repeated"
 
 // mayContinue is false for a cluster without the fields of listings, and so without a venue's own markets.
 func (c *cut) mayContinue() bool { return c.isOfImports() && c.facts.asSent }
+
+// mayRepeat is false for the clusters that are named after other venues.
+func (c *cut) mayRepeat() bool { return c.of.entry != nil && c.of.entry.Name == clusters.ImportsName }
 
 func (c *cut) isOfImports() bool { return c.of.entry != nil && c.of.entry.IsForImports() }
 
@@ -57,20 +61,17 @@ func (c *cut) tradeTimes() (first, last int64) {
 func (c *cut) repeated(cuts []*cut) *definition {
 	d, conditions := new(definition), []string{"false"}
 	_, last := c.tradeTimes()
-	slack := time.Millisecond.Microseconds() // an old database may have cut the times short
-	if second := time.Second.Microseconds(); last%second == 0 {
-		slack = second
-	}
+	slack := imports.ClockSlack.Microseconds()
 	for _, e := range enginesAmong(cuts) {
 		first, _ := e.tradeTimes()
 		if first >= last+slack {
 			continue
 		}
 		trades := storedName(tables.Trades)
-		conditions = append(conditions, fmt.Sprintf(`imported IN (SELECT h.global_seq FROM (FROM %s WHERE time > make_timestamptz(%d::BIGINT) AND trade_id <> 0 AND instrument IN (%s)) h
+		conditions = append(conditions, fmt.Sprintf(`imported IN (SELECT h.global_seq FROM (FROM %s WHERE time > make_timestamptz(%d::BIGINT) AND trade_id <> 0) h
 			SEMI JOIN (FROM %s WHERE time < make_timestamptz(%d::BIGINT)) e
 			ON h.instrument = e.instrument AND h.trade_id = e.trade_id AND h.price = e.price AND abs(epoch_us(h.time) - epoch_us(e.time)) < %d)`,
-			d.from(c, trades), first-slack, d.ownMarkets(c), d.from(e, trades), last+slack, time.Second.Microseconds()))
+			d.from(c, trades), first-slack, d.from(e, trades), last+slack, slack))
 	}
 	d.text, d.form = createMacro+c.of.prefix+repeatedMacro+"(imported) AS ("+strings.Join(conditions, " OR ")+")", c.form
 	return d

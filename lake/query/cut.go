@@ -21,9 +21,9 @@ import (
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/imports"
 	"github.com/countinghouse/countinghouse/record/lineage"
 	shardhistory "github.com/countinghouse/countinghouse/recorder/history"
-	foreign "github.com/countinghouse/countinghouse/writer/engine"
 )
 
 const (
@@ -69,7 +69,7 @@ type lakeState struct {
 	loaded   time.Time
 	checked  time.Time // when metadata was last confirmed as the newest
 	complete uint64
-	imports  foreign.Runs
+	imports  imports.Runs
 	last     string // identifies the last record up to which the lake is complete
 	id       string
 	history  lineage.Name
@@ -92,7 +92,7 @@ type live struct {
 	made     int
 	money    int
 	facts    *facts       // of all that the follower has yielded
-	imports  foreign.Runs // of all records up to the follower's
+	imports  imports.Runs // of all records up to the follower's
 }
 
 // ownFile is a file that the engine has written, with rows of one table from the shards.

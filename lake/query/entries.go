@@ -8,18 +8,18 @@ import (
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
-	foreign "github.com/countinghouse/countinghouse/writer/engine"
+	"github.com/countinghouse/countinghouse/record/imports"
 )
 
-var ledgerAccount = record.TextID(foreign.ImportLedger)
+var ledgerAccount = record.TextID(imports.Ledger)
 
 // IsSentEntry returns the condition on a row of asset_entries that public shows it.
 func (shape) IsSentEntry() string {
-	return fmt.Sprintf("event NOT IN ('maker-fee', 'taker-fee') AND (account <> %d OR asset IS DISTINCT FROM %s)", ledgerAccount, quote(foreign.ImportLedger))
+	return fmt.Sprintf("event NOT IN ('maker-fee', 'taker-fee') AND (account <> %d OR asset IS DISTINCT FROM %s)", ledgerAccount, quote(imports.Ledger))
 }
 
 func isOfLedger(r *record.Record) bool {
-	return r.Type.IsAssetEntry() && r.AssetEntry().Account == ledgerAccount && r.AssetEntry().Asset.String() == foreign.ImportLedger
+	return r.Type.IsAssetEntry() && r.AssetEntry().Account == ledgerAccount && r.AssetEntry().Asset.String() == imports.Ledger
 }
 
 // hasNoSentEntries reports whether a file is of asset_entries, and has only fees or only the importer's list.
@@ -31,7 +31,7 @@ func hasNoSentEntries(f *warehouse.File) bool {
 	firstAsset, lastAsset, _ := f.TextRange("asset")
 	low, high, _ := f.Range("account")
 	hasOnlyFees := firstEvent >= "maker-fee" && lastEvent <= "taker-fee"
-	hasOnlyLedger := low == int64(ledgerAccount) && high == low && firstAsset == foreign.ImportLedger && lastAsset == firstAsset
+	hasOnlyLedger := low == int64(ledgerAccount) && high == low && firstAsset == imports.Ledger && lastAsset == firstAsset
 	return hasOnlyFees || hasOnlyLedger
 }
 

@@ -50,7 +50,7 @@ var viewMacros = func() map[string]*macro {
 // shape is what the definitions of the views depend on. It rarely changes. A history pays only for what it has.
 type shape struct {
 	Common       bool   // the cluster is part of the common view
-	Continues    bool   // it has imports that may be the history of an engine
+	Continues    bool   // it has imported trades that an engine may have too
 	Foreign      bool   // another engine has written the records
 	Currency     string // its currency, as an SQL literal
 	Assets       bool   // it has stated amounts of named assets, which have more decimals than the currency
@@ -91,7 +91,7 @@ func (s shape) For(view string) viewShape { return viewShape{s, view} }
 func (c *cut) shape() shape {
 	k := c.facts
 	s := shape{
-		Common: c.of.prefix != "", Continues: c.mayContinue(), Foreign: k.foreign, Currency: quote(k.currency), Assets: k.foreign && k.assets, Units: k.units,
+		Common: c.of.prefix != "", Continues: c.mayRepeat(), Foreign: k.foreign, Currency: quote(k.currency), Assets: k.foreign && k.assets, Units: k.units,
 		Busts: k.lastBust > 0, LateLots: c.lots.anyLate,
 		WideLots: overflows(k.lotsMax, c.through), WideTurnover: overflows(k.lotsMax, k.ticksMax), idShape: c.ids,
 	}

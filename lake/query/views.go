@@ -30,7 +30,7 @@ func (c *cut) names() []string {
 func (w *window) finder(cuts ...*cut) finder {
 	return func(name string) *definition {
 		for _, c := range cuts {
-			if c.mayContinue() && name == c.of.prefix+repeatedMacro {
+			if c.mayRepeat() && name == c.of.prefix+repeatedMacro {
 				return c.repeated(cuts)
 			}
 			if d := w.definitionIn(c, name); d != nil {

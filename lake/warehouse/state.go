@@ -12,8 +12,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/record/feature"
+	"github.com/countinghouse/countinghouse/record/imports"
 	"github.com/countinghouse/countinghouse/record/lineage"
-	foreign "github.com/countinghouse/countinghouse/writer/engine"
 )
 
 // State says how far the lake is complete. It is stored in the properties of the table
@@ -41,7 +41,7 @@ type State struct {
 	// Decimals holds for the records of a commit. As Contents and State set it, it holds for all records.
 	Decimals tables.Decimals
 	// Imports holds for the records of a commit. As Contents and State set it, it holds for all records.
-	Imports foreign.Runs
+	Imports imports.Runs
 }
 
 // names returns the properties that say whose records a table has.

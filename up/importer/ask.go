@@ -85,6 +85,9 @@ func offers(p *tradefile.Proposal, line commandLine) (all []offer) {
 
 func showColumns(to io.Writer, p *tradefile.Proposal) {
 	const columnsShown, valuesShown = 100, 4
+	if p.Columns == nil {
+		return
+	}
 	var rows [][]string
 	for _, c := range p.Columns[:min(len(p.Columns), columnsShown)] {
 		rows = append(rows, []string{strings.Trim(fmt.Sprintf("%.60q", c.Name), `"`), c.Role, fmt.Sprintf("%.36q", c.Values[:min(len(c.Values), valuesShown)])})
@@ -113,7 +116,7 @@ func explain(p *tradefile.Proposal, line commandLine) string {
 	for _, o := range offers(p, line) {
 		fmt.Fprintf(&text, "\nIf %s, run:\n  %s", cmp.Or(o.If, "that is right"), o.Command)
 	}
-	return text.String()
+	return strings.TrimLeft(text.String(), "\n")
 }
 
 var errDeclined = errors.New("nothing was stored")

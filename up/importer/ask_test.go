@@ -66,3 +66,22 @@ func TestATradeKeepsItsPartiesAndFields(t *testing.T) {
 		t.Errorf("after a replacement without them: %v", trades)
 	}
 }
+
+func TestAMarketIsTheVenuesOwnOnlyIfAFileOrAPersonSaysSo(t *testing.T) {
+	server := startSidecar(t)
+	t.Chdir(t.TempDir())
+	const plain, named = ".csv|time,price,qty|170000000", ".csv|time,maker_account,taker_account,price,qty|170000000"
+	for _, c := range [][3]string{
+		{"A" + plain + "1,5,1", "--engine=history", "stay apart"},
+		{"A" + named + "2,al,bo,5,1", "", "stay apart"},
+		{"A" + plain + "3,5,1", "--own-venue", "your engine continues"},
+		{"A" + plain + "4,5,1", "", "--engine history-other"},
+		{"A" + named + "5,al,bo,5,1", "", "your engine continues"},
+		{"B" + named + "6,al,bo,5,1", "", "your engine continues"},
+		{"C" + named + "7,0xab,0xcd,5,1", "", "stay apart"},
+	} {
+		if _, out := execute(t, append(strings.Fields(c[1]), "--server", server, save(c[0]))...); !strings.Contains(out, c[2]) {
+			t.Errorf("%s: %s", c, out)
+		}
+	}
+}

@@ -1,6 +1,9 @@
 package importer
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // A trade that several files have is stored once, and stays until all of them are taken back. No trade names its files. Instead,
 // each file claims a span of time for each instrument, and says whether it has the other files' trades in it.
@@ -8,16 +11,29 @@ import "slices"
 // claim is what a file has of one instrument.
 type claim struct {
 	Instrument string `json:"instrument"`
-	First      int64  `json:"first,string"`
-	Last       int64  `json:"last,string"`
-	Opener     uint64 `json:"opener,string"` // digestOf its first trade
-	Closer     uint64 `json:"closer,string"` // repeatDigest of its last
-	// LowID and HighID bound its ids that are numbers; 0 if that is not known.
-	LowID  uint64 `json:"lowID,string,omitempty"`
-	HighID uint64 `json:"highID,string,omitempty"`
+	span
+	Opener uint64 `json:"opener,string"` // digestOf its first trade
+	Closer uint64 `json:"closer,string"` // repeatDigest of its last
+	idRange
 	// Others is for the first instant, those in between, and the last. Where the file lacks trades, its own have their origin.
 	Others [3]portion `json:"others"`
 }
+
+// span is some times, with both ends. The zero value has none.
+type span struct {
+	First int64 `json:"first,string"`
+	Last  int64 `json:"last,string"`
+}
+
+var allTimes = span{1, 1 << 62}
+
+func (s *span) cover(other span) {
+	s.First, s.Last = min(cmp.Or(s.First, other.First), cmp.Or(other.First, s.First)), max(s.Last, other.Last)
+}
+
+func (s span) has(time int64) bool       { return s.First <= time && time <= s.Last }
+func (s span) meets(other span) bool     { return s.First <= other.Last && other.First <= s.Last }
+func (s span) widened(margin int64) span { return span{s.First - margin, s.Last + margin} }
 
 // portion says what a file has of the trades that other files have added.
 type portion uint8
@@ -37,8 +53,6 @@ func (c *claim) part(time int64) int {
 	}
 	return 1
 }
-
-func (c *claim) meets(from, to int64) bool { return c.First <= to && from <= c.Last }
 
 // verdict says whether a file has a trade. The higher one of two counts.
 type verdict int
@@ -63,7 +77,7 @@ func (o owner) has(r row) verdict {
 		return no
 	case o.run.isUnlisted && globalSeq > o.run.after:
 		return yes
-	case o.run.isUnlisted, !o.claim.meets(r.Time, r.Time):
+	case o.run.isUnlisted, !o.claim.has(r.Time):
 		return no
 	case r.file == o.Digest:
 		return yes

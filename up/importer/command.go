@@ -38,6 +38,7 @@ type flags struct {
 	equalRows           string
 	order               string
 	merge, dryRun       bool
+	ownVenue            bool
 	skipsBadRows        bool
 	lists, replace      bool
 	undo                []string
@@ -70,7 +71,8 @@ func Command(format *output.Format, typed []string) *cobra.Command {
 	fs.StringVar(&f.dir, "dir", "", "`directory` of up, which may be running; it is created if it is missing")
 	fs.StringVar(&f.server, "server", "", "`host:port` of a sidecar for imports, instead of --dir")
 	fs.StringVar(&f.tlsDir, "tls-dir", "", "`directory` with tls.crt, tls.key and ca.crt of the role exchange, for --server")
-	fs.StringVar(&f.engine, "engine", engine.ImportEngine, "`name` of the cluster: history for your venue's own trades, or one that begins with history- for another's")
+	fs.StringVar(&f.engine, "engine", engine.ImportEngine, "`name` of the cluster: history, or for another venue's trades one that begins with history-")
+	fs.BoolVar(&f.ownVenue, "own-venue", false, "the trades are your own venue's, so your engine continues their markets (default: if a file has both sides' accounts, or a trade of your engine)")
 	fs.BoolVar(&f.dryRun, "dry-run", false, "only check the files and show what was found; no store is read")
 	fs.BoolVar(&f.lists, "list", false, "show the imports, with their numbers")
 	fs.StringSliceVar(&f.undo, "undo", nil, "`imports` to take back, by their numbers or files; any files that you name take their place")
@@ -271,6 +273,8 @@ func (f *flags) complete() (err error) {
 		return errors.New("--tls-dir needs --server")
 	case !engine.IsForImports(f.engine) || clusters.CheckName(f.engine) != nil:
 		return fmt.Errorf("--engine %s: use history, or a name like history-binance; other names are those of live engines", f.engine)
+	case f.ownVenue && f.engine != engine.ImportEngine:
+		return errors.New("--own-venue is for the cluster history: leave out --engine")
 	case !slices.Contains([]string{"", "dmy", "mdy"}, f.DateOrder):
 		return fmt.Errorf("--date-order %s: use dmy or mdy", f.DateOrder)
 	case !slices.Contains([]string{"", equalAreSame, equalAreDistinct}, f.equalRows):
@@ -290,7 +294,7 @@ func (j *job) run(ctx context.Context, paths []string, stderr io.Writer) (err er
 	var server *store
 	switch {
 	case j.dryRun:
-		j.sorter.dir, j.identities.dir, j.bad.dir = "", "", ""
+		j.sorter.dir, j.bad.dir = "", ""
 	case j.server != "":
 		server, err = j.connect(ctx, log)
 	default:

@@ -83,7 +83,7 @@ func (j *job) readFile(ctx context.Context, name string, from io.Reader) (err er
 	for _, s := range f.series {
 		j.endSeries(s, f)
 	}
-	j.files = append(j.files, f)
+	j.files, j.byDigest[f.digest] = append(j.files, f), f.entry()
 	j.showFile(f.Found)
 	return nil
 }
@@ -100,9 +100,6 @@ func (j *job) checkInstrument(name string) error {
 
 func (j *job) addRow(s *series, t tradefile.Trade, line int) error {
 	s.note(t, line)
-	if t.ID != "" && s.rows <= earlyRows && len(j.earlyTrades) < earlyMax {
-		j.earlyTrades[repeatDigest(t)] = true
-	}
 	j.rows++
 	if j.rows%progressRows == 0 {
 		j.print.Progress("read %s rows, now in %s", output.Count(j.rows), output.Visible(s.file))
@@ -129,8 +126,8 @@ func (s *series) note(t tradefile.Trade, line int) {
 	s.previous, s.line, s.rows = t, line, s.rows+1
 	s.market.note(t)
 	s.market.noteID(t.ID)
-	if n := numberOf(t.ID); n != 0 {
-		s.claim.LowID, s.claim.HighID = min(cmp.Or(s.claim.LowID, n), n), max(s.claim.HighID, n)
+	if t.ID != "" {
+		s.claim.add(t.ID)
 	}
 }
 
@@ -139,6 +136,8 @@ func (j *job) endSeries(s *series, f *file) {
 	s.claim.First, s.claim.Last, s.claim.Opener, s.claim.Closer = s.opener.Time, s.closer.Time, digestOf(s.opener), repeatDigest(s.closer)
 	at, _ := slices.BinarySearchFunc(s.market.waiting, s, func(a, b *series) int { return cmp.Compare(a.claim.First, b.claim.First) })
 	s.market.waiting = slices.Insert(s.market.waiting, at, s)
+	s.market.times.cover(s.claim.span)
+	s.market.lacksAccounts = s.market.lacksAccounts || !namesAccounts(s.opener)
 	s.market.lacksZone = s.market.lacksZone || f.LacksZone
 	s.market.isOfNoDump = s.market.isOfNoDump || f.Dump == ""
 }
@@ -147,12 +146,8 @@ func (j *job) endSeries(s *series, f *file) {
 func (f *file) entry() *entry {
 	e := &entry{Path: pathOf(f.Name), Digest: f.digest, Details: f.details, Checksum: f.Checksum, Rows: f.Rows, LacksZone: f.LacksZone}
 	for _, s := range f.series {
-		c := s.claim
-		c.Instrument = s.market.name
-		if s.market.ids.isDisproved() { // the range of hashes says nothing
-			c.LowID, c.HighID = 0, 0
-		}
-		e.Claims = append(e.Claims, c)
+		s.claim.Instrument = s.market.name
+		e.Claims = append(e.Claims, s.claim)
 	}
 	slices.SortFunc(e.Claims, func(a, b claim) int { return cmp.Compare(a.Instrument, b.Instrument) })
 	return e

@@ -70,7 +70,6 @@ func prepare(t *testing.T, server, instrument, files string) (*job, *store) {
 	}
 	j := newJob(f, output.New(output.JSON, io.Discard, nil))
 	j.sorter = sorter{dir: t.TempDir(), rowsMax: 2 + len(files)/100, compare: byInstant}
-	j.identities.rowsMax = j.sorter.rowsMax
 	t.Cleanup(j.sorter.close)
 	var paths []string
 	for rows := range strings.FieldsFuncSeq(files, func(c rune) bool { return c == '|' }) {
@@ -175,6 +174,8 @@ func TestEachTradeIsStoredOnce(t *testing.T) {
 		{"ids and amounts begin again", "1,5,1,1 ; distinct 2,5,1,1 ; 1,5,1,1 | 2,5,1,1", "1,5,1,1 2,5,1,1", ""},
 		{"sent again in the next file", "1,5,1,1 ; 2,5,1,1 3,6,1,2", "1,5,1,1", "--equal-rows same"},
 		{"sent again much later", "1,5,1,1 2,6,1,2 3,7,1,3 ; 4,8,1,4 ; 5,9,1,5 6,6,1,2", "1,5,1,1 2,6,1,2 3,7,1,3 4,8,1,4", "--equal-rows same"},
+		{"a text id sent again much later", "1,5,1,m 2,6,1,b 3,7,1,x ; 4,8,1,y ; 5,9,1,z 6,6,1,b", "1,5,1,m 2,6,1,b 3,7,1,x 4,8,1,y", "--equal-rows same"},
+		{"a hash sent again much later", "1,5,1,90 2,6,1,7 3,7,1,3 ; same 5,9,1,4 6,6,1,7", "1,5,1,90 2,6,1,7 3,7,1,3 5,9,1,4", ""},
 		{"repeats left out", "same 1,5,1,a 2,6,1,b 3,5,1,a 4,5,1,a 5,7,1,c ; same 0,7,1,c 0,8,1,d", "1,5,1,a 2,6,1,b 5,7,1,c 0,8,1,d", ""},
 		{"hashes as ids", "1,9,1,500 2,8,1,7000 2,7,1,9000 2,6,1,20 3,5,1,4", "1,9,1,500 2,8,1,7000 2,7,1,9000 2,6,1,20 3,5,1,4", ""},
 		{"dust after a large trade", "1,0.1,5000000000.5, ; 2,0.1,0.00000004,", "1,0.1,5000000000.5, 2,0.1,0.00000004,", ""},
@@ -245,6 +246,10 @@ func TestEachTradeIsStoredOnce(t *testing.T) {
 					t.Fatalf("run %d: %q, %d new, %v", i, got, j.added, err)
 				}
 			}
+			j, to = prepare(t, server, c.name, c.files)
+			if err := j.load(t.Context(), to); err != nil || tradesIn(t, to, c.name) != want {
+				t.Errorf("the last run: %q, %v", tradesIn(t, to, c.name), err)
+			}
 		})
 	}
 	t.Run("grown, with a quiet instrument and a finer tick", func(t *testing.T) {
@@ -259,16 +264,6 @@ func TestEachTradeIsStoredOnce(t *testing.T) {
 			if _, out := execute(t, "--server", server, c[1], file); !strings.Contains(out, c[2]) {
 				t.Errorf("%s: %s", c[0], out)
 			}
-		}
-	})
-	t.Run("another import after an interrupted one", func(t *testing.T) {
-		j, to := prepare(t, server, "I", "1,5,1, 2,6,1, 3,7,1,")
-		if err := loadKilled(t, j, to, 4); !errors.Is(err, errKilled) {
-			t.Fatal(err)
-		}
-		j, to = prepare(t, server, "I", "2,6,1, 8,9,1,")
-		if err := j.load(t.Context(), to); err != nil || tradesIn(t, to, "I") != "2,6,1, 8,9,1," {
-			t.Errorf("%q, %v", tradesIn(t, to, "I"), err)
 		}
 	})
 	t.Run("two at once", func(t *testing.T) {

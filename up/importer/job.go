@@ -9,7 +9,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"math"
 	"slices"
 	"strings"
 
@@ -31,32 +30,31 @@ type job struct {
 	print  *output.Printer
 	stdin  io.Reader
 	sorter sorter
-	// identities has the trades whose ids may repeat.
-	identities sorter
 
 	madeDirs     []string // --dir and its parents, if they were missing
 	extendsLocal bool     // its cluster is in --dir, and was there before
 
 	// What the files have:
-	files       []*file
-	series      []*series
-	markets     []*market // then those that only the undone imports have
-	named       map[string]*market
-	earlyTrades map[uint64]bool // the repeatDigest of each series' first rows
-	rows        int64
-	bad         badRows
+	files    []*file
+	series   []*series
+	markets  []*market // then those that only the undone imports have
+	named    map[string]*market
+	byDigest map[uint64]*entry // the files, and then the imports too
+	rows     int64
+	bad      badRows
 
 	// What the store has:
-	isCompared  bool
-	meetsEngine bool   // an engine has trades of the same markets and times
-	comparedAt  uint64 // its sequence number then
-	ledger      ledger
-	terms       map[string]terms
-	undone      []*entry // the imports that this run takes back
+	isCompared bool
+	comparedAt uint64 // its sequence number then
+	ledger     ledger
+	terms      map[string]terms
+	storedRows int64    // that were read
+	sieve      *sieve   // nil unless a market reaches beyond its window
+	undone     []*entry // the imports that this run takes back
 
 	// What check finds:
 	repeats        map[repeat]bool
-	seams          seams
+	seam           *guess  // the first between two files that touch
 	firstInstants  [][]row // their new trades, for the summary
 	added          int64
 	busted, shared int64 // trades of the undone imports that go, and that other imports keep
@@ -65,9 +63,9 @@ type job struct {
 
 func newJob(f *flags, p *output.Printer) *job {
 	j := &job{
-		flags: f, print: p, sorter: sorter{dir: f.dir, rowsMax: runRows, compare: byInstant}, identities: sorter{dir: f.dir, rowsMax: runRows, compare: byIdentity}, bad: badRows{dir: f.dir},
-		named: make(map[string]*market), earlyTrades: make(map[uint64]bool), terms: make(map[string]terms),
-		repeats: make(map[repeat]bool), seams: seams{inDoubt: make(map[filePair]bool)},
+		flags: f, print: p, sorter: sorter{dir: f.dir, rowsMax: runRows, compare: byInstant}, bad: badRows{dir: f.dir},
+		named: make(map[string]*market), terms: make(map[string]terms),
+		repeats: make(map[repeat]bool), byDigest: make(map[uint64]*entry),
 	}
 	if f.skipsBadRows {
 		j.Skip = j.bad.add
@@ -135,7 +133,7 @@ func (j *job) compare(ctx context.Context, with *store, sequence uint64) error {
 func (j *job) market(name string) *market {
 	m := j.named[name]
 	if m == nil {
-		m = &market{name: strings.Clone(name), index: int32(len(j.markets)), first: math.MaxInt64, from: math.MaxInt64, idsOnlyRise: true}
+		m = &market{name: strings.Clone(name), index: int32(len(j.markets))}
 		m.byFirst, m.byShiftedLast = make(map[int64][]owner), make(map[int64]owner)
 		j.named[m.name], j.markets = m, append(j.markets, m)
 	}
@@ -144,7 +142,7 @@ func (j *job) market(name string) *market {
 
 // marketsOfFiles leaves out those that only the undone imports have.
 func (j *job) marketsOfFiles() []*market {
-	return slices.DeleteFunc(slices.Clone(j.markets), func(m *market) bool { return m.rows == 0 })
+	return those(j.markets, func(m *market) bool { return m.rows > 0 })
 }
 
 // bare returns what every file states of a trade.
@@ -160,20 +158,8 @@ func (j *job) check(ctx context.Context) error {
 			return err
 		}
 	}
-	defer j.identities.close()
-	dropsRepeats := j.equalRows == equalAreSame || j.meetsEngine
-	if dropsRepeats {
-		j.print.Progress("looking for repeated rows")
-		if err := cmp.Or(j.eachInstant(ctx, j.noteIdentities), j.findRepeats(ctx)); err != nil {
-			return err
-		}
-	}
-	if j.equalRows == equalAreDistinct {
-		j.print.Progress("looking where the files were cut")
-		if err := j.eachInstant(ctx, func(*instant) error { return nil }); err != nil {
-			return err
-		}
-		j.seams.areCuts = true
+	if err := j.findRepeats(ctx); err != nil {
+		return err
 	}
 	var checked int64
 	err := j.eachInstant(ctx, func(in *instant) error {
@@ -182,27 +168,17 @@ func (j *job) check(ctx context.Context) error {
 			j.print.Progress("checked up to %s", timeText(in.time))
 		}
 		in.market.compareSeries(in)
-		if dropsRepeats {
-			return j.count(in)
-		}
-		return cmp.Or(j.noteIdentities(in), j.count(in))
+		return j.count(in)
 	})
-	if err == nil {
-		err = j.findRepeats(ctx)
-	}
 	for _, s := range j.series {
 		err = cmp.Or(err, j.checkOverlap(s))
 	}
 	for _, m := range j.markets {
 		err = cmp.Or(err, j.checkOrder(&m.ids), j.checkOvertaker(&m.ids), m.checkBusts())
 	}
-	return cmp.Or(err, j.checkSeams(), j.checkRereading(), j.checkListings())
-}
-
-// checkListings refuses what any store would refuse in listMarkets.
-func (j *job) checkListings() (err error) {
+	err = cmp.Or(err, j.checkSeam(), j.checkRereading())
 	for _, m := range j.marketsOfFiles() {
-		err = cmp.Or(err, writer.CheckPair(writer.Pair{Instrument: m.name, Tick: m.tick, Lot: m.lot, Base: j.base, Quote: j.quote}))
+		err = cmp.Or(err, writer.CheckPair(writer.Pair{Instrument: m.name, Tick: m.tick, Lot: m.lot, Base: j.base, Quote: j.quote}), j.checkVenue(m))
 	}
 	return err
 }
@@ -231,8 +207,8 @@ func (j *job) importsOf(r row) (imports []*entry) {
 	if r.series != inStore {
 		return nil
 	}
-	for _, o := range j.markets[r.market].ownersAmong(j.ledger.entries) {
-		if o.stands() && o.has(r) != no && !slices.Contains(j.undone, o.entry) {
+	for _, o := range j.markets[r.market].ownersAmong(j.staying()) {
+		if o.has(r) != no {
 			imports = append(imports, o.entry)
 		}
 	}

@@ -2,7 +2,7 @@ package importer
 
 // The cluster itself keeps the list of its imports, so the list is as durable as the trades, and is restored with them. A run of
 // the command publishes a note that begins it, one for each file, then its busts and trades, and a note that ends it. A note is
-// a line of JSON, cut into the data of balances. By their amounts, readers know to hide a run until it has ended; see engine.Runs.
+// a line of JSON, cut into the data of balances. By their amounts, readers know to hide a run until it has ended; see imports.Runs.
 
 import (
 	"bytes"
@@ -12,16 +12,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/countinghouse/countinghouse/record/imports"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 	"github.com/countinghouse/countinghouse/writer"
-	"github.com/countinghouse/countinghouse/writer/engine"
 )
 
-const (
-	noteVersion = 1
-	// noteAccount is the account and the asset of those balances.
-	noteAccount = engine.ImportLedger
-)
+const noteVersion = 1
 
 // note has one of its last three fields.
 type note struct {
@@ -80,13 +76,13 @@ type ledger struct {
 func (n note) events() ([]*pb.Event, error) {
 	n.Version = noteVersion
 	text, err := json.Marshal(n)
-	total := engine.RunGoesOn
+	total := imports.RunGoesOn
 	if n.Ends {
 		total = "0"
 	}
 	var events []*pb.Event
 	for piece := range slices.Chunk(append(text, '\n'), writer.DataBytesMax) {
-		events = append(events, &pb.Event{Data: piece, Body: &pb.Event_Balance{Balance: &pb.Balance{AccountText: noteAccount, Asset: noteAccount, Total: total}}})
+		events = append(events, &pb.Event{Data: piece, Body: &pb.Event_Balance{Balance: &pb.Balance{AccountText: imports.Ledger, Asset: imports.Ledger, Total: total}}})
 	}
 	return events, err
 }

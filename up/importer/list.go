@@ -41,8 +41,7 @@ func (e *entry) listed() listed {
 	if e.run.isUnlisted {
 		return l
 	}
-	first, last := e.span()
-	l.At, l.First, l.Last = e.run.at.UTC().Format(time.RFC3339), timeText(first), timeText(last)
+	l.At, l.First, l.Last = e.run.at.UTC().Format(time.RFC3339), timeText(e.span().First), timeText(e.span().Last)
 	for _, c := range e.Claims {
 		l.Instruments = append(l.Instruments, c.Instrument)
 	}

@@ -10,34 +10,28 @@ import (
 	"github.com/countinghouse/countinghouse/up/tradefile"
 )
 
-const (
-	// lotDecimals is how fine a lot is made, even for whole numbers. A lot never changes, and later files may be finer.
-	lotDecimals = 8
-	// A volume has 18 digits. If a unit costs less than cheap, later quantities are likelier to be huge than tiny, and the lot
-	// leaves them spareDigits. If it has traded only in whole units, the lot has at most cheapDecimals.
-	cheap         = 0.001
-	spareDigits   = 4
-	cheapDecimals = 5
-)
+// A lot has lotDecimals even for whole numbers, because it never changes, and later files may be finer.
+const lotDecimals = 8
 
 // market is an instrument of the files, or of an import that is taken back.
 type market struct {
 	name          string
 	index         int32
 	rows          int64
-	first, last   int64 // times
+	times         span // of the files' trades
 	low, high     decimal.Decimal
 	ids           idTrend
 	waiting, open []*series // those that begin after the present instant, by their first times, and those that cover it
 
-	from, to         int64   // the window: the times of the stored trades that matter
+	window           span    // the times of the stored trades that matter
+	reach            span    // the window, and the times of the stored trades whose ids the files may repeat
 	lacksZone        bool    // a file names none
 	leaving, staying []owner // the imports in it, if some are taken back
 	bustedDigits     int     // the most before the point of a price that is taken back
 
-	lowID, highID uint64 // of the ids that are numbers
-	idsOnlyRise   bool   // each id that was read is a number above all before it
-	isOfNoDump    bool   // a public dump is another venue's, has each trade once, and may begin its ids anew each day
+	idRange
+	idsFall    bool // an id was read that is not above all before it
+	isOfNoDump bool // a file is no public dump
 	// The nearby imports, for checkZone: by their first time modulo zoneStep, and by when their last trade would come.
 	byFirst       map[int64][]owner
 	byShiftedLast map[int64]owner
@@ -45,13 +39,15 @@ type market struct {
 	priceDecimals, quantityDecimals uint8
 	quantityDigits                  int // before the point
 
-	storedTick, storedLot decimal.Decimal // zero if the store has none
-	tick, lot             decimal.Decimal
-	finestTick            decimal.Decimal // replaces the stored tick if a price needs it
+	stored     terms // zero if the store has none
+	tick, lot  decimal.Decimal
+	finestTick decimal.Decimal // replaces the stored tick if a price needs it
 
-	continuedBy string // the engine's cluster that has the market too, or ""
-	base, quote string // its assets there
-	engineLot   decimal.Decimal
+	lacksAccounts bool   // a file does not name those of both sides
+	sharesTrade   bool   // an engine has one of the files' trades
+	continuedBy   string // the engine's cluster that has the market too, or ""
+	base, quote   string // its assets there
+	engineLot     decimal.Decimal
 
 	added           int64
 	quantity, value sum // of the new trades
@@ -84,11 +80,13 @@ func isBelow(a, b decimal.Decimal) bool {
 	return a.Cmp(b) < 0
 }
 
-func (m *market) cover(from, to int64) { m.from, m.to = min(m.from, from), max(m.to, to) }
+func (m *market) cover(times span) {
+	m.window.cover(times)
+	m.reach.cover(times)
+}
 
 func (m *market) note(t tradefile.Trade) {
 	m.rows++
-	m.first, m.last = min(m.first, t.Time), max(m.last, t.Time)
 	m.priceDecimals, m.quantityDecimals = max(m.priceDecimals, t.Price.Scale), max(m.quantityDecimals, t.Quantity.Scale)
 	m.quantityDigits = max(m.quantityDigits, wholeDigits(t.Quantity))
 	if m.rows == 1 || isBelow(t.Price, m.low) {
@@ -100,10 +98,8 @@ func (m *market) note(t tradefile.Trade) {
 }
 
 func (m *market) noteID(id string) {
-	n := numberOf(id)
-	m.idsOnlyRise = m.idsOnlyRise && (id == "" || n > m.highID)
-	if n != 0 {
-		m.lowID, m.highID = min(cmp.Or(m.lowID, n), n), max(m.highID, n)
+	if id != "" && !m.idRange.add(id) {
+		m.idsFall = true
 	}
 }
 
@@ -116,27 +112,15 @@ func wholeDigits(d decimal.Decimal) int {
 	return digits - int(d.Scale)
 }
 
-// usualLot is the lot of a new instrument.
-func (m *market) usualLot() decimal.Decimal {
-	room := decimal.DigitsMax - m.quantityDigits
-	isCheap := max(m.high.Float(), -m.low.Float()) < cheap
-	if isCheap || room < lotDecimals {
-		room -= spareDigits
-	}
-	if isCheap && m.quantityDecimals == 0 {
-		room = min(room, cheapDecimals)
-	}
-	return decimal.Decimal{Units: 1, Scale: uint8(max(int(m.quantityDecimals), min(lotDecimals, room)))}
-}
-
 // chooseTerms takes the values of the flags, which may be zero.
 func (m *market) chooseTerms(tick, lot decimal.Decimal) error {
-	m.lot = cmp.Or(m.storedLot, lot, m.engineLot, m.usualLot())
+	usualLot := decimal.Decimal{Units: 1, Scale: uint8(max(int(m.quantityDecimals), min(lotDecimals, decimal.DigitsMax-m.quantityDigits)))}
+	m.lot = cmp.Or(m.stored.lot, lot, m.engineLot, usualLot)
 	if lot.Units != 0 && lot != m.lot {
 		return fmt.Errorf("--lot %s: %s is stored with the lot %s, which cannot change", lot, m.name, m.lot)
 	}
-	m.finestTick = cmp.Or(tick, decimal.Decimal{Units: 1, Scale: max(m.priceDecimals, m.storedTick.Scale)})
-	m.tick = cmp.Or(tick, m.storedTick, m.finestTick)
+	m.finestTick = cmp.Or(tick, decimal.Decimal{Units: 1, Scale: max(m.priceDecimals, m.stored.tick.Scale)})
+	m.tick = cmp.Or(tick, m.stored.tick, m.finestTick)
 	return nil
 }
 

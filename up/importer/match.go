@@ -39,7 +39,7 @@ func (j *job) addByID(in *instant, s *share, rows []row) error {
 		if !agree(r.Trade, t.Trade) || hasOtherDetails {
 			return j.errOtherTrade(r, t)
 		}
-		onlyIDTells := i >= s.from || s.has[i] || r.relationTo(t.origin) == touching
+		onlyIDTells := i >= s.from || s.has[i] || j.relationOf(r.origin, t.origin) == touching
 		if reuse := j.series[r.series].reusesID; reuse > 0 && onlyIDTells && j.equalRows != equalAreSame {
 			return fmt.Errorf("%s repeats a trade and its id, but line %d shows that different trades share an id in this file. "+
 				"If it is a further trade, give --columns id=. If not, give --equal-rows same", j.placeOf(r), reuse)
@@ -74,7 +74,7 @@ func (j *job) dropAlike(in *instant, s *share) {
 	for how := sameFile; how <= touching && len(in.trades) > s.from; how++ {
 		alike := make(map[tradefile.Trade][]int)
 		for i, t := range in.trades[:s.from] {
-			if !s.has[i] && own.relationTo(t.origin) == how {
+			if !s.has[i] && j.relationOf(own, t.origin) == how {
 				alike[bare(t.Trade)] = append(alike[bare(t.Trade)], i)
 			}
 		}
@@ -96,16 +96,15 @@ func (j *job) dropAlike(in *instant, s *share) {
 
 // pair reports whether a row is taken for an earlier trade. If that is a guess, it notes it for the checks.
 func (j *job) pair(r, trade row, how relation) bool {
-	if !agree(r.Trade, trade.Trade) {
+	switch s := j.series[r.series]; {
+	case !agree(r.Trade, trade.Trade), how == touching && j.equalRows == equalAreDistinct:
 		return false
-	}
-	if how == sameFile {
-		return true
-	}
-	if s := j.series[r.series]; how == overlapping && s.guessed == nil {
+	case how == overlapping && s.guessed == nil:
 		s.guessed = &guess{r, trade}
+	case how == touching && j.equalRows == "" && j.seam == nil:
+		j.seam = &guess{r, trade}
 	}
-	return j.seams.admit(guess{r, trade}, how)
+	return true
 }
 
 // agree reports whether two rows differ in nothing that both state.

@@ -29,8 +29,8 @@ type idTrend struct {
 
 func byNumber(a, b row) int { return cmp.Compare(numberOf(a.ID), numberOf(b.ID)) }
 
-// idRange returns a low of 0 unless there are trades, and all have numbers.
-func idRange(trades []row) (low, high uint64) {
+// numberRange returns a low of 0 unless there are trades, and all have numbers.
+func numberRange(trades []row) (low, high uint64) {
 	if len(trades) == 0 {
 		return 0, 0
 	}
@@ -38,7 +38,7 @@ func idRange(trades []row) (low, high uint64) {
 }
 
 func (t *idTrend) note(in *instant) {
-	low, high := idRange(in.trades)
+	low, high := numberRange(in.trades)
 	if low == 0 {
 		return
 	}
@@ -98,7 +98,7 @@ func (j *job) putInOrder(trades []row) {
 	if len(trades) < 2 || j.order == byLines {
 		return
 	}
-	low, high := idRange(trades)
+	low, high := numberRange(trades)
 	areConsecutive := high-low < uint64(len(trades))
 	idsCount := j.order == byIDs || areConsecutive || !j.markets[trades[0].market].ids.isDisproved()
 	if low != 0 && idsCount {

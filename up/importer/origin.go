@@ -102,11 +102,12 @@ const (
 	touching
 )
 
-func (o origin) relationTo(other origin) relation {
+// relationOf takes the origin of a file's row first. Files that overlap in any instrument are no pieces of one.
+func (j *job) relationOf(a, b origin) relation {
 	switch {
-	case o.file == other.file:
+	case a.file == b.file:
 		return sameFile
-	case o.touches(other):
+	case a.touches(b) && !j.byDigest[a.file].crosses(j.byDigest[b.file]):
 		return touching
 	}
 	return overlapping
@@ -115,42 +116,11 @@ func (o origin) relationTo(other origin) relation {
 // guess is a row that is taken for another file's trade, although no id says so.
 type guess struct{ row, trade row }
 
-type filePair struct{ low, high uint64 }
-
-func (g guess) files() filePair {
-	return filePair{min(g.row.file, g.trade.file), max(g.row.file, g.trade.file)}
-}
-
-// seams collects the guesses between files that touch.
-type seams struct {
-	guesses []guess // the first of each pair of files
-	// inDoubt is false for files that overlap in any instrument, and so were not cut from one.
-	inDoubt map[filePair]bool
-	areCuts bool // all seams are known, and the equal rows of those in doubt stay apart
-}
-
-// admit notes a guess, and reports whether it stands.
-func (s *seams) admit(g guess, how relation) bool {
-	inDoubt, isKnown := s.inDoubt[g.files()]
-	switch {
-	case s.areCuts:
-		overlaps := isKnown && !inDoubt
-		return how == overlapping || overlaps
-	case how == overlapping:
-		s.inDoubt[g.files()] = false
-	case !isKnown:
-		s.inDoubt[g.files()], s.guesses = true, append(s.guesses, g)
+func (j *job) checkSeam() error {
+	if j.seam == nil {
+		return nil
 	}
-	return true
-}
-
-func (j *job) checkSeams() error {
-	for _, g := range j.seams.guesses {
-		if j.equalRows == "" && j.seams.inDoubt[g.files()] {
-			return j.errGuess(g, "One file ends at that time, and the other begins. If they are consecutive pieces of one file, give --equal-rows distinct")
-		}
-	}
-	return nil
+	return j.errGuess(*j.seam, "One file ends at that time, and the other begins. If they are consecutive pieces of one file, give --equal-rows distinct")
 }
 
 func (j *job) errGuess(g guess, ifDistinct string) error {

@@ -42,6 +42,7 @@ func (s *series) compare(in *instant) {
 			}
 		case t.file != s.digest:
 			*others |= hasSome
+			s.market.sharesTrade = s.market.sharesTrade || t.isOfEngine()
 		}
 	}
 	if own.to > own.from && s.adds == nil {

@@ -3,7 +3,6 @@ package importer
 import (
 	"cmp"
 	"maps"
-	"math"
 	"slices"
 
 	"github.com/countinghouse/countinghouse/up/tradefile"
@@ -21,21 +20,28 @@ func (j *job) adoptStoredNames() {
 	}
 }
 
-// plan decides which stored trades matter: it sets each market's window and owners.
+// staying returns the imports that stand after this run.
+func (j *job) staying() []*entry {
+	return those(j.ledger.entries, func(e *entry) bool { return e.stands() && !slices.Contains(j.undone, e) })
+}
+
+// plan decides which stored trades matter: it sets each market's window, reach and owners.
 func (j *job) plan() {
-	for _, s := range j.series {
-		s.market.cover(s.opener.Time, s.closer.Time)
+	staying := j.staying()
+	for _, e := range j.ledger.entries {
+		j.byDigest[e.Digest] = e
+	}
+	for _, m := range j.markets {
+		m.cover(m.times)
+		for _, e := range staying {
+			j.coverLookalikes(m, e)
+		}
 	}
 	for _, e := range j.undone {
 		j.coverUndone(e)
 	}
-	staying := those(j.ledger.entries, func(e *entry) bool { return e.stands() && !slices.Contains(j.undone, e) })
-	for _, e := range staying {
-		j.coverLookalikes(e)
-	}
 	for _, m := range j.markets {
-		m.storedTick, m.storedLot = j.terms[m.name].tick, j.terms[m.name].lot
-		m.leaving = m.ownersAmong(j.undone)
+		m.stored, m.leaving = j.terms[m.name], m.ownersAmong(j.undone)
 		if len(m.leaving) > 0 {
 			m.staying = m.ownersAmong(staying)
 		}
@@ -44,39 +50,37 @@ func (j *job) plan() {
 
 func (j *job) coverUndone(e *entry) {
 	for _, c := range e.Claims {
-		j.market(c.Instrument).cover(c.First, c.Last)
+		j.market(c.Instrument).cover(c.span)
 	}
 	if e.run.isUnlisted {
 		for name := range j.terms {
-			j.market(name).cover(0, math.MaxInt64/2)
+			j.market(name).cover(allTimes)
 		}
 	}
 }
 
-// coverLookalikes widens the windows to an earlier import that may have the files' trades at other times.
-func (j *job) coverLookalikes(e *entry) {
-	for i, c := range e.Claims {
-		m := j.named[c.Instrument]
-		if m == nil || m.rows == 0 {
-			continue
-		}
-		mayBeShifted := (e.LacksZone || m.lacksZone) && c.meets(m.first-zoneMax, m.last+zoneMax)
-		if mayBeShifted {
-			m.cover(m.first-zoneMax, m.last+zoneMax)
-			m.byFirst[c.First%zoneStep] = append(m.byFirst[c.First%zoneStep], owner{e, &e.Claims[i]})
-		}
-		sharesIDs := c.HighID != 0 && c.LowID <= m.highID && m.lowID <= c.HighID
-		looksForRepeats := m.isOfNoDump && j.equalRows != equalAreDistinct
-		if looksForRepeats && (sharesIDs || j.earlyTrades[c.Closer]) {
-			m.cover(c.First, c.Last)
-		}
+// coverLookalikes is for an earlier import that may have the files' trades at other times.
+func (j *job) coverLookalikes(m *market, e *entry) {
+	c, mayRepeat := e.claimOn(m.name), m.High != "" && j.looksForRepeats(m)
+	if mayRepeat && e.run.isUnlisted {
+		m.reach.cover(allTimes)
+	}
+	if c == nil {
+		return
+	}
+	if mayRepeat && c.mayMeet(m.idRange) {
+		m.reach.cover(c.span)
+	}
+	lacksZone := e.LacksZone || m.lacksZone
+	if lacksZone && c.meets(m.times.widened(zoneMax)) {
+		m.byFirst[c.First%zoneStep] = append(m.byFirst[c.First%zoneStep], owner{e, c})
 	}
 }
 
 func (m *market) ownersAmong(entries []*entry) (owners []owner) {
 	for _, e := range entries {
 		c := e.claimOn(m.name)
-		isNear := c != nil && c.meets(m.from, m.to)
+		isNear := c != nil && c.meets(m.reach)
 		if isNear || e.run.isUnlisted {
 			owners = append(owners, owner{e, c})
 		}
@@ -84,12 +88,12 @@ func (m *market) ownersAmong(entries []*entry) (owners []owner) {
 	return owners
 }
 
-// neededRuns returns the runs that may have trades or busts within the markets' windows.
+// neededRuns returns the runs that may have trades or busts within the markets' reach.
 func (j *job) neededRuns() (needed []*run) {
 	isNear := func(e *entry) bool {
 		return e.run.isUnlisted || slices.ContainsFunc(e.Claims, func(c claim) bool {
 			m := j.named[c.Instrument]
-			return m != nil && c.meets(m.from, m.to)
+			return m != nil && c.meets(m.reach)
 		})
 	}
 	for _, r := range j.ledger.runs {
@@ -106,9 +110,7 @@ func (j *job) newEntries() (entries []*entry) {
 	last := len(j.ledger.entries)
 	for _, f := range j.files {
 		e := f.entry()
-		same := those(j.ledger.entries, func(old *entry) bool {
-			return old.stands() && old.hasSameTrades(e) && !slices.Contains(j.undone, old)
-		})
+		same := those(j.staying(), e.hasSameTrades)
 		interrupted := those(same, func(old *entry) bool { return !old.run.isFinished })
 		isCopy := slices.ContainsFunc(entries, e.hasSameTrades)
 		isListed := isCopy || len(same) > len(interrupted)

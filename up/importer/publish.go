@@ -35,7 +35,7 @@ const (
 	callWait, outageWait = 20 * time.Second, time.Minute
 )
 
-var errOvertaken = errors.New("another import has written meanwhile: run this one again when that has ended")
+var errOvertaken = errors.New("another import has written meanwhile, so this one stops: run it again when that has ended")
 
 // sidecarCalls are served by a writer in this process, or by a sidecar.
 type sidecarCalls interface {
@@ -137,8 +137,7 @@ func (p *publisher) addNote(ctx context.Context, n note) error {
 	if err != nil {
 		return err
 	}
-	first, _ := slices.Concat(p.entries, p.undone)[0].span()
-	return p.add(ctx, first, events...)
+	return p.add(ctx, slices.Concat(p.entries, p.undone)[0].span().First, events...)
 }
 
 func (p *publisher) addInstant(ctx context.Context, in *instant) error {
@@ -207,7 +206,7 @@ func feeOf(p tradefile.Party) (amount, asset string) {
 
 // tradeOf returns what a trade and its bust have in common.
 func (m *market) tradeOf(r row) *pb.Trade {
-	if lots, fits := steps(r.Quantity, cmp.Or(m.storedLot, m.lot)); fits {
+	if lots, fits := steps(r.Quantity, cmp.Or(m.stored.lot, m.lot)); fits {
 		return &pb.Trade{Price: r.Price.String(), TakerSide: pb.Side(r.Side), Volume: lots}
 	}
 	return &pb.Trade{Price: r.Price.String(), TakerSide: pb.Side(r.Side), Quantity: r.Quantity.String()}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"hash/fnv"
+	"slices"
 	"time"
 
 	"github.com/countinghouse/countinghouse/up/tradefile"
@@ -13,12 +14,54 @@ import (
 // A recorder that reconnects is sent the last trades again, and may write them with a later time. Some venues begin their
 // ids again each day, so only the user knows whether such a row is a further trade. A second sort finds all of them.
 
-const (
-	// repeatsMax bounds job.repeats.
-	repeatsMax = 1 << 20
-	// earlyMax bounds job.earlyTrades, and earlyRows what one series adds to it.
-	earlyMax, earlyRows = 1 << 17, 1 << 10
-)
+// repeatsMax bounds job.repeats.
+const repeatsMax = 1 << 20
+
+// idRange bounds some ids. It is empty if there are none, and in the claims of v0.8.
+type idRange struct {
+	Low  string `json:"lowID,omitempty"`
+	High string `json:"highID,omitempty"`
+}
+
+// precedes orders texts, and numbers by their values.
+func precedes(a, b string) bool { return len(a) < len(b) || len(a) == len(b) && a < b }
+
+// add reports whether the id is above all before it.
+func (r *idRange) add(id string) (rises bool) {
+	if r.Low == "" || precedes(id, r.Low) {
+		r.Low = id
+	}
+	rises = precedes(r.High, id)
+	if rises {
+		r.High = id
+	}
+	return rises
+}
+
+func (r idRange) mayMeet(other idRange) bool {
+	return r.High == "" || !precedes(r.High, other.Low) && !precedes(other.High, r.Low)
+}
+
+// sieve has a bit for the repeatDigest of each of the files' trades, which other digests share.
+type sieve [1 << 21]uint64
+
+func (s *sieve) mayHave(t tradefile.Trade) bool {
+	digest := repeatDigest(t)
+	return s[digest/64%uint64(len(s))]&(1<<(digest%64)) != 0
+}
+
+// fillSieve keeps most of the stored trades beyond the windows out of the temporary files.
+func (j *job) fillSieve() error {
+	if !slices.ContainsFunc(j.markets, func(m *market) bool { return m.reach != m.window }) {
+		return nil
+	}
+	j.sieve = new(sieve)
+	return j.sorter.each(func(r row) error {
+		digest := repeatDigest(r.Trade)
+		j.sieve[digest/64%uint64(len(j.sieve))] |= 1 << (digest % 64)
+		return nil
+	})
+}
 
 // repeat names rows that are left out.
 type repeat struct {
@@ -40,28 +83,33 @@ func byIdentity(a, b *row) int {
 	return cmp.Or(cmp.Compare(a.market, b.market), cmp.Compare(min(a.series, 0), min(b.series, 0)), cmp.Compare(a.Time, b.Time))
 }
 
-// noteIdentities takes each instant once. Ids that have only risen cannot repeat.
-func (j *job) noteIdentities(in *instant) error {
-	if j.equalRows == equalAreDistinct || in.market.idsOnlyRise || !in.market.isOfNoDump {
+// looksForRepeats is false for a public dump, which has each trade once, and may begin its ids anew each day.
+func (j *job) looksForRepeats(m *market) bool { return m.isOfNoDump && j.equalRows != equalAreDistinct }
+
+// findRepeats notes the rows that have the id and the amounts of a trade at another time, or refuses them.
+func (j *job) findRepeats(ctx context.Context) error {
+	mayRepeat := func(m *market) bool { return m.idsFall && j.looksForRepeats(m) }
+	if !slices.ContainsFunc(j.markets, mayRepeat) {
 		return nil
 	}
-	for _, r := range in.trades {
-		if r.ID == "" || r.series != inStore && j.series[r.series].sharesIDs {
-			continue
+	j.print.Progress("looking for repeated rows")
+	identities := sorter{dir: j.sorter.dir, rowsMax: j.sorter.rowsMax, compare: byIdentity}
+	defer identities.close()
+	err := j.eachInstant(ctx, func(in *instant) (err error) {
+		for _, r := range in.trades {
+			hasOwnID := r.ID != "" && (r.series == inStore || !j.series[r.series].sharesIDs)
+			if hasOwnID && mayRepeat(in.market) {
+				r.file, r.Details = repeatDigest(r.Trade), ""
+				err = cmp.Or(err, identities.add(r))
+			}
 		}
-		r.file, r.Details = repeatDigest(r.Trade), ""
-		if err := j.identities.add(r); err != nil {
-			return err
-		}
+		return err
+	})
+	if err != nil {
+		return err
 	}
-	return nil
-}
-
-// findRepeats notes the repeats among those trades, or refuses them.
-func (j *job) findRepeats(ctx context.Context) error {
-	defer j.identities.close()
 	var first row
-	return j.identities.each(func(r row) error {
+	return identities.each(func(r row) error {
 		t := r.Trade
 		t.Time = first.Time
 		switch {
@@ -73,6 +121,7 @@ func (j *job) findRepeats(ctx context.Context) error {
 			j.repeats[repeatOf(r)] = true
 		case first.isOfEngine(): // without both, the file does not seem to lack the engine's trade
 			j.repeats[repeatOf(first)], j.repeats[repeatOf(r)] = true, r.series != inStore
+			j.markets[r.market].sharesTrade = true
 		case r.series == inStore:
 		case j.equalRows != equalAreSame:
 			return j.errRepeat(r, first)

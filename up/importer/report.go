@@ -7,6 +7,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/up/tradefile"
+	"github.com/countinghouse/countinghouse/writer/engine"
 )
 
 // result is what -o json prints.
@@ -64,7 +65,7 @@ func (m *market) summary() summary {
 	quantityDecimals, _ := quantity.FloatPrec()
 	valueDecimals, _ := value.FloatPrec() // it is exact
 	return summary{
-		Name: m.name, Tick: m.tick.String(), Lot: m.lot.String(), First: timeText(m.first), Last: timeText(m.last), Low: m.low.String(), High: m.high.String(),
+		Name: m.name, Tick: m.tick.String(), Lot: m.lot.String(), First: timeText(m.times.First), Last: timeText(m.times.Last), Low: m.low.String(), High: m.high.String(),
 		Rows: m.rows, New: m.added, NewQuantity: quantity.FloatString(max(int(m.lot.Scale), quantityDecimals)), NewValue: value.FloatString(valueDecimals),
 	}
 }
@@ -75,8 +76,7 @@ func (j *job) firstRows() []shownRow {
 		j.putInOrder(trades)
 		for _, r := range trades[:min(len(trades), rowsShown-len(shown))] {
 			maker, taker, _, _ := r.Details.Unpack()
-			side := [...]string{"none", "buy", "sell"}[r.Side]
-			shown = append(shown, shownRow{timeText(r.Time), j.markets[r.market].name, r.Price.String(), r.Quantity.String(), side, r.ID, partyText(maker), partyText(taker)})
+			shown = append(shown, shownRow{timeText(r.Time), j.markets[r.market].name, r.Price.String(), r.Quantity.String(), sideNames[r.Side], r.ID, partyText(maker), partyText(taker)})
 		}
 	}
 	return shown
@@ -131,8 +131,10 @@ func (j *job) showSummary() {
 	if len(markets) > 0 {
 		j.print.Table([]string{"INSTRUMENT", "TICK", "LOT", "FIRST", "LAST", "LOW", "HIGH", "NEW", "NEW QUANTITY", "NEW VALUE"}, markets)
 	}
-	if i := slices.IndexFunc(j.markets, func(m *market) bool { return m.continuedBy != "" }); i >= 0 {
-		j.print.Line("The cluster %s continues these markets, such as %s. For another venue's trades, give --engine history-NAME.", j.markets[i].continuedBy, j.markets[i].name)
+	if slices.ContainsFunc(j.markets, j.isOwn) {
+		j.print.Line("These are your own venue's trades, so your engine continues their markets.")
+	} else if j.engine == engine.ImportEngine && slices.ContainsFunc(j.markets, func(m *market) bool { return m.isOfNoDump }) {
+		j.print.Line("These markets stay apart from your engine's. If the trades are your own venue's, give --own-venue.")
 	}
 	for _, e := range j.undone {
 		j.print.Line("Taking back import %d of %s.", e.number, e.label())

@@ -36,8 +36,7 @@ func (j *job) checkZone(m *market, r row) error {
 // If it only gives fewer, the others would stay unnoticed.
 func (j *job) checkRereading() error {
 	for _, f := range j.files {
-		now := f.entry()
-		staying := those(j.ledger.entries, func(e *entry) bool { return e.stands() && !slices.Contains(j.undone, e) })
+		now, staying := f.entry(), j.staying()
 		same := those(staying, now.hasSameTrades)
 		if now.Details != 0 && len(same) > 0 && same[0].Details != now.Details {
 			return fmt.Errorf("%s: import %d of %s has these trades without the same accounts, orders, fees and fields. To replace them, give --undo %s",

@@ -25,10 +25,10 @@ type search struct {
 	// query gets a condition on global_seq. Its first two columns are global_seq and kind.
 	query   func(within string) string
 	orderBy string // a clause, or ""
-	takeRow func(cells []string) error
+	take    func(cells []string) error
 
-	filter    *feedpb.FollowRequest
-	takeEvent func(*feedpb.Event) error
+	filter *feedpb.FollowRequest
+	rowOf  func(*feedpb.Event) []string // as query would give it, or nil
 }
 
 var errEnough = errors.New("the search has reached its end")
@@ -64,8 +64,10 @@ func (s *search) readFeed(ctx context.Context, from *store) error {
 			if e.GlobalSeq > s.through {
 				return errEnough
 			}
-			if err := s.takeEvent(e); err != nil {
-				return err
+			if cells := s.rowOf(e); cells != nil {
+				if err := s.take(cells); err != nil {
+					return err
+				}
 			}
 			s.after = e.GlobalSeq
 		}
@@ -89,7 +91,7 @@ func (s *search) readLake(ctx context.Context, lake string, end uint64, isKnownT
 			reach = numberOf(cells[0])
 			return nil
 		}
-		return s.takeRow(cells)
+		return s.take(cells)
 	})
 	if err == nil && reach < end && !isKnownToReach {
 		return fmt.Errorf("it ends before record %d, so it is not the cluster's lake: import on a machine that can read that", end)

@@ -5,7 +5,9 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -14,54 +16,57 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/table"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/record/decimal"
+	"github.com/countinghouse/countinghouse/record/imports"
 	"github.com/countinghouse/countinghouse/up/tradefile"
+	"github.com/countinghouse/countinghouse/writer/engine"
 )
 
 // terms are those of a stored instrument.
-type terms struct{ tick, lot decimal.Decimal }
+type terms struct {
+	tick, lot decimal.Decimal
+	isOwn     bool // see engine.OwnVenue
+}
 
 const ledgerQuery = `SELECT global_seq, 'note' AS kind, hex(data) AS text, '' AS tick, '' AS lot FROM stored.asset_entries WHERE %s AND event = 'balance' AND account_text = '%s'
-UNION ALL SELECT 0, 'terms', instrument, tick_size::VARCHAR, lot::VARCHAR FROM instruments`
+UNION ALL SELECT 0, if(instrument IN (SELECT instrument FROM stored.terms WHERE fields = '%s'), 'own', 'terms'), instrument, tick_size::VARCHAR, lot::VARCHAR FROM instruments`
+
+// ledgerRow returns the row of ledgerQuery for an event, or nil.
+func ledgerRow(e *feedpb.Event) []string {
+	switch l := e.GetListing(); {
+	case l != nil && maps.Equal(e.Fields, engine.OwnVenue()):
+		return []string{"0", "own", e.Instrument, l.Tick, l.Lot}
+	case l != nil:
+		return []string{"0", "terms", e.Instrument, l.Tick, l.Lot}
+	case e.GetBalance().GetAccountText() == imports.Ledger:
+		return []string{digitsOf(e.GlobalSeq), "note", hex.EncodeToString(e.Data)}
+	}
+	return nil
+}
 
 // readLedger reads the list of imports and all terms. last is the store's sequence number.
 func (j *job) readLedger(ctx context.Context, from *store, last uint64) error {
 	s := &search{
-		through: math.MaxInt64, orderBy: " ORDER BY global_seq",
-		query:  func(within string) string { return fmt.Sprintf(ledgerQuery, within, noteAccount) },
-		filter: &feedpb.FollowRequest{Types: []string{"balance", "listing"}},
+		through: math.MaxInt64, orderBy: " ORDER BY global_seq", take: j.takeLedger,
+		query: func(within string) string {
+			return fmt.Sprintf(ledgerQuery, within, imports.Ledger, record.MakeOwnFields(engine.OwnVenue()))
+		},
+		filter: &feedpb.FollowRequest{Types: []string{"balance", "listing"}}, rowOf: ledgerRow,
 	}
-	s.takeRow = func(cells []string) error {
-		if cells[1] == "terms" {
-			return j.takeTerms(cells[2], cells[3], cells[4])
-		}
-		piece, err := hex.DecodeString(cells[2])
-		if err != nil {
-			return err
-		}
-		return j.ledger.takePiece(numberOf(cells[0]), piece)
-	}
-	s.takeEvent = func(e *feedpb.Event) error {
-		if l := e.GetListing(); l != nil {
-			return j.takeTerms(e.Instrument, l.Tick, l.Lot)
-		}
-		if e.GetBalance().GetAccountText() != noteAccount {
-			return nil
-		}
-		return j.ledger.takePiece(e.GlobalSeq, e.Data)
-	}
-	if err := s.run(ctx, from); err != nil {
-		return err
-	}
+	err := s.run(ctx, from)
 	j.ledger.noteUnlisted(last)
-	return nil
+	return err
 }
 
-// takeTerms gets no tick or lot if somebody else has published a quantity.
-func (j *job) takeTerms(instrument, tick, lot string) error {
-	old := j.terms[instrument]
-	newTick, tickErr := parseExact(cmp.Or(tick, "0"))
-	newLot, lotErr := parseExact(cmp.Or(lot, "0"))
-	j.terms[strings.Clone(instrument)] = terms{cmp.Or(newTick, old.tick), cmp.Or(newLot, old.lot)}
+// takeLedger gets no tick or lot if somebody else has published a quantity.
+func (j *job) takeLedger(cells []string) error {
+	if cells[1] == "note" {
+		piece, err := hex.DecodeString(cells[2])
+		return cmp.Or(err, j.ledger.takePiece(numberOf(cells[0]), piece))
+	}
+	old := j.terms[cells[2]]
+	tick, tickErr := parseExact(cmp.Or(cells[3], "0"))
+	lot, lotErr := parseExact(cmp.Or(cells[4], "0"))
+	j.terms[strings.Clone(cells[2])] = terms{cmp.Or(tick, old.tick), cmp.Or(lot, old.lot), old.isOwn || cells[1] == "own"}
 	return cmp.Or(tickErr, lotErr)
 }
 
@@ -70,27 +75,47 @@ const tradesQuery = `SELECT global_seq, 'trade' AS kind, instrument, time_ns, pr
   coalesce(trade_text, nullif(trade_id, 0)::VARCHAR) AS id, try(decode(data)) AS data FROM stored.trades WHERE %[1]s AND %[2]s
 UNION ALL SELECT maker_order_id, 'bust', instrument, time_ns, '0', '0', '', '', '' FROM stored.busts WHERE %[1]s AND %[2]s AND trade_id = 0`
 
+var sideNames = []string{0: "none", record.Buy: "buy", record.Sell: "sell"}
+
+// tradeRow returns the row of tradesQuery for an event. It is nil for somebody's own bust, which the same file must not bring back.
+func tradeRow(e *feedpb.Event) []string {
+	at := digitsOf(uint64(e.Time))
+	switch t, bust := e.GetTrade(), e.GetBust(); {
+	case t != nil:
+		return []string{digitsOf(e.GlobalSeq), "trade", e.Instrument, at, t.Price, t.Quantity, sideNames[t.TakerSide], cmp.Or(t.TradeText, digitsOf(t.TradeId)), string(e.Data)}
+	case bust.TradeId == 0:
+		return []string{digitsOf(bust.MakerOrderId), "bust", e.Instrument, at, "0", "0", "", "", ""}
+	}
+	return nil
+}
+
+// digitsOf is the inverse of numberOf.
+func digitsOf(n uint64) string { return strings.TrimPrefix(strconv.FormatUint(n, 10), "0") }
+
 // filterNamesMax is the most instruments that a search names. For more it reads all.
 const filterNamesMax = 500
 
-// readTrades adds the stored trades and busts of the markets' windows to the sorter.
+// readTrades adds the stored trades and busts that matter to the sorter.
 func (j *job) readTrades(ctx context.Context, from *store) error {
 	var names []string
-	first, last := int64(math.MaxInt64), int64(0)
+	var times span
 	for _, m := range j.markets {
-		first, last = min(first, m.from), max(last, m.to)
+		times.cover(m.reach)
 		if _, isStored := j.terms[m.name]; isStored {
 			names = append(names, m.name)
 		}
 	}
-	r, runs := &tradeReader{job: j}, j.neededRuns()
+	runs := j.neededRuns()
 	if len(runs) == 0 || len(names) == 0 {
 		return nil
 	}
+	if err := j.fillSieve(); err != nil {
+		return err
+	}
 	s := &search{
-		after: runs[0].after, through: runs[len(runs)-1].through, takeRow: r.takeRow, takeEvent: r.takeEvent,
-		query:  func(within string) string { return fmt.Sprintf(tradesQuery, within, condition(names, first, last)) },
-		filter: &feedpb.FollowRequest{Types: []string{"trade", "bust"}},
+		after: runs[0].after, through: runs[len(runs)-1].through, take: j.takeTrade,
+		query:  func(within string) string { return fmt.Sprintf(tradesQuery, within, condition(names, times)) },
+		filter: &feedpb.FollowRequest{Types: []string{"trade", "bust"}}, rowOf: tradeRow,
 	}
 	if len(names) <= filterNamesMax {
 		s.filter.Instruments = names
@@ -99,9 +124,9 @@ func (j *job) readTrades(ctx context.Context, from *store) error {
 }
 
 // condition selects a span of time in SQL, and some instruments unless there are too many.
-func condition(instruments []string, first, last int64) string {
+func condition(instruments []string, times span) string {
 	const microsecond = 1000 // SQL's times are no finer
-	text := fmt.Sprintf("time BETWEEN '%s' AND '%s'", timeText(first-microsecond), timeText(last+microsecond))
+	text := fmt.Sprintf("time BETWEEN '%s' AND '%s'", timeText(times.First-microsecond), timeText(times.Last+microsecond))
 	if len(instruments) > filterNamesMax {
 		return text
 	}
@@ -114,60 +139,33 @@ func condition(instruments []string, first, last int64) string {
 
 func sqlText(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
-type tradeReader struct {
-	*job
-	count int64
-}
-
-var sides = map[string]record.Side{"buy": record.Buy, "sell": record.Sell}
-
-func (t *tradeReader) takeRow(cells []string) error {
-	r := row{series: inStore, line: int64(numberOf(cells[0])), origin: parseOrigin(cells[8])}
-	r.Time, r.Side, r.ID = int64(numberOf(cells[3])), sides[cells[6]], strings.Clone(cells[7])
-	if cells[1] == "bust" {
-		r.series = bustInStore
+// takeTrade adds a row of tradesQuery to the sorter, if it matters.
+func (j *job) takeTrade(cells []string) error {
+	j.storedRows++
+	if j.storedRows%progressRows == 0 {
+		j.print.Progress("read %s stored trades", output.Count(j.storedRows))
 	}
-	if cells[1] == "engine" {
-		r.line = inEngine
-	}
-	return t.take(r, cells[2], cells[4], cells[5])
-}
-
-func (t *tradeReader) takeEvent(e *feedpb.Event) error {
-	b := cmp.Or(e.GetTrade(), e.GetBust())
-	r := row{series: inStore, line: int64(e.GlobalSeq), origin: parseOrigin(string(e.Data))}
-	r.Time, r.Side, r.ID = e.Time, record.Side(b.TakerSide), strings.Clone(b.TradeText)
-	if r.ID == "" && b.TradeId != 0 {
-		r.ID = strconv.FormatUint(b.TradeId, 10)
-	}
-	if e.GetBust() == nil {
-		return t.take(r, e.Instrument, b.Price, b.Quantity)
-	}
-	if b.TradeId != 0 { // somebody's own bust, which the same file must not bring back
-		return nil
-	}
-	return t.take(row{Trade: tradefile.Trade{Time: e.Time}, series: bustInStore, line: int64(b.MakerOrderId)}, e.Instrument, "0", "0")
-}
-
-// take completes a row with what is still text.
-func (t *tradeReader) take(r row, instrument, price, quantity string) error {
-	t.count++
-	if t.count%progressRows == 0 {
-		t.print.Progress("read %s stored trades", output.Count(t.count))
-	}
-	m := t.named[instrument]
-	if m == nil || r.Time < m.from || r.Time > m.to {
+	m, r := j.named[cells[2]], row{series: inStore, line: int64(numberOf(cells[0])), origin: parseOrigin(cells[8])}
+	r.Time, r.Side, r.ID = int64(numberOf(cells[3])), record.Side(max(slices.Index(sideNames, cells[6]), 0)), strings.Clone(cells[7])
+	if m == nil || !m.reach.has(r.Time) {
 		return nil
 	}
 	var priceErr, quantityErr error
-	r.Price, priceErr = parseExact(price)
-	r.Quantity, quantityErr = parseExact(quantity)
-	if err := cmp.Or(priceErr, quantityErr); err != nil {
-		return fmt.Errorf("a stored trade of %s: %w", instrument, err)
+	r.Price, priceErr = parseExact(cells[4])
+	r.Quantity, quantityErr = parseExact(cells[5])
+	switch err := cmp.Or(priceErr, quantityErr); {
+	case err != nil:
+		return fmt.Errorf("a stored trade of %s: %w", m.name, err)
+	case cells[1] == "bust":
+		r.series = bustInStore
+	case cells[1] == "engine" && m.window.has(r.Time):
+		r.line = inEngine
+	case cells[1] == "engine", !m.window.has(r.Time) && !j.sieve.mayHave(r.Trade):
+		return nil
 	}
 	r.market = m.index
 	m.noteID(r.ID)
-	return t.sorter.add(r)
+	return j.sorter.add(r)
 }
 
 func parseExact(text string) (decimal.Decimal, error) {

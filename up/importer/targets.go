@@ -13,8 +13,6 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/encoding"
-	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/exchange/resend"
@@ -25,7 +23,6 @@ import (
 	"github.com/countinghouse/countinghouse/recorder/outbox"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 	"github.com/countinghouse/countinghouse/up"
-	"github.com/countinghouse/countinghouse/writer/sidecarwire"
 	"github.com/countinghouse/countinghouse/writer/updir"
 )
 
@@ -138,17 +135,7 @@ func (j *job) removeUnusedDirs() {
 type remote struct{ client pb.SidecarClient }
 
 func (r remote) Publish(ctx context.Context, req *pb.PublishRequest) (*pb.Status, error) {
-	return r.client.Publish(ctx, req, grpc.ForceCodecV2(publishCodec{encoding.GetCodecV2("proto")}))
-}
-
-// publishCodec encodes a PublishRequest without reflection.
-type publishCodec struct{ encoding.CodecV2 }
-
-func (publishCodec) Marshal(message any) (mem.BufferSlice, error) {
-	const usualTradeBytes = 64
-	req := message.(*pb.PublishRequest)
-	room := make([]byte, 0, usualTradeBytes*len(req.Transactions))
-	return mem.BufferSlice{mem.SliceBuffer(sidecarwire.AppendPublishRequest(room, req))}, nil
+	return r.client.Publish(ctx, req)
 }
 
 func (r remote) List(ctx context.Context, req *pb.ListRequest) (*pb.Status, error) {

@@ -24,23 +24,28 @@ func (j *job) chooseUndone() error {
 	if err := j.chooseReplaced(); err != nil {
 		return err
 	}
-	halfDone := j.ledger.halfDone()
-	resumes := slices.ContainsFunc(halfDone, func(e *entry) bool { return slices.Contains(j.undone, e) })
+	isNamed := func(e *entry) bool { return slices.Contains(j.undone, e) }
+	halfDone, abandoned := j.ledger.halfDone(), j.abandoned()
 	wasSeen := slices.ContainsFunc(halfDone, func(e *entry) bool { return e.run.isFinished })
-	if wasSeen && !resumes {
-		return fmt.Errorf("an --undo or --replace was interrupted: first run it again. To only take its imports back, give --undo %s", numbersOf(halfDone))
+	if wasSeen && !slices.ContainsFunc(halfDone, isNamed) {
+		return fmt.Errorf("an --undo or --replace is running, or was interrupted: let it end, or run it again. To only take its imports back, give --undo %s", numbersOf(halfDone))
 	}
-	j.undone = slices.DeleteFunc(slices.Concat(j.undone, halfDone, j.abandoned()), (*entry).isUndone)
+	unended := slices.Concat(halfDone, abandoned)
+	isKnownDead := j.dir != "" || slices.ContainsFunc(unended, isNamed) // in --dir, a running import holds the lock that this one has
+	if len(unended) > 0 && !isKnownDead {
+		return fmt.Errorf("the import of %s is running, or was interrupted: let it end, or run it again. To take it back, give --undo %d", unended[0].label(), unended[0].number)
+	}
+	j.undone = slices.DeleteFunc(slices.Concat(j.undone, unended), (*entry).isUndone)
 	slices.SortFunc(j.undone, func(a, b *entry) int { return cmp.Compare(a.number, b.number) })
 	j.undone = slices.Compact(j.undone)
 	return nil
 }
 
-// abandoned returns the interrupted imports that this run does not complete. Its end would show the part that they have stored.
+// abandoned returns the unfinished imports that this run does not complete. Its end would show the part that they have stored.
 func (j *job) abandoned() []*entry {
 	return those(j.ledger.entries, func(e *entry) bool {
 		isHidden := slices.Contains(j.ledger.unfinished(), e.run)
-		return isHidden && !slices.ContainsFunc(j.files, func(f *file) bool { return f.entry().hasSameTrades(e) })
+		return isHidden && !e.isUndone() && !slices.ContainsFunc(j.files, func(f *file) bool { return f.entry().hasSameTrades(e) })
 	})
 }
 
@@ -69,8 +74,8 @@ func numbersOf(entries []*entry) string {
 	return strings.Join(numbers, ",")
 }
 
-func those(entries []*entry, fits func(*entry) bool) []*entry {
-	return slices.DeleteFunc(slices.Clone(entries), func(e *entry) bool { return !fits(e) })
+func those[T any](all []T, fits func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(all), func(x T) bool { return !fits(x) })
 }
 
 // named takes a number, or the name of a file or of its archive.
@@ -102,8 +107,7 @@ func (l *ledger) replacedBy(file *entry) ([]*entry, error) {
 	signs := []func(*entry) bool{
 		file.hasSameTrades,
 		func(e *entry) bool { return e.Checksum == file.Checksum },
-		func(e *entry) bool { return e.overlaps(file) },
-		func(e *entry) bool { return e.Path == file.Path && e.Rows == file.Rows && e.hasSpanOf(file) },
+		func(e *entry) bool { return e.liesWithin(file) || e.crosses(file) },
 	}
 	namesakes := those(l.entries, isNamesake)
 	for _, sign := range signs {
@@ -132,14 +136,11 @@ func (e *entry) claimOn(instrument string) *claim {
 	return &e.Claims[i]
 }
 
-// overlaps is false for a file that begins where the other ends.
-func (e *entry) overlaps(other *entry) bool {
-	return e.liesWithin(other) || slices.ContainsFunc(e.Claims, func(c claim) bool {
+// crosses reports whether two files have more than an end in common. other is nil if no import lists it.
+func (e *entry) crosses(other *entry) bool {
+	return other != nil && slices.ContainsFunc(e.Claims, func(c claim) bool {
 		theirs := other.claimOn(c.Instrument)
-		if theirs == nil {
-			return false
-		}
-		return c.First == theirs.First || c.meets(theirs.First+1, theirs.Last-1)
+		return theirs != nil && c.meets(theirs.widened(-1))
 	})
 }
 
@@ -150,19 +151,11 @@ func (e *entry) liesWithin(other *entry) bool {
 	})
 }
 
-func (e *entry) span() (first, last int64) {
+func (e *entry) span() (all span) {
 	for _, c := range e.Claims {
-		first, last = min(cmp.Or(first, c.First), c.First), max(last, c.Last)
+		all.cover(c.span)
 	}
-	return first, last
-}
-
-// hasSpanOf reports whether two files begin and end at the same times, perhaps in different zones.
-func (e *entry) hasSpanOf(other *entry) bool {
-	first, last := e.span()
-	otherFirst, otherLast := other.span()
-	shift := otherFirst - first
-	return otherLast-last == shift && max(shift, -shift) <= zoneMax
+	return all
 }
 
 // takeBack moves the stored trades that only the undone imports have from an instant's rows to its busts.

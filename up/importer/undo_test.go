@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/feed"
+	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
@@ -184,6 +186,54 @@ func TestAnImportReadsOnlyTheRunsOfItsInstrumentsAndTimes(t *testing.T) {
 		must(0, j.load(t.Context(), to))
 		if got := len(j.neededRuns()); got != c.runs {
 			t.Errorf("%+v: %d", c, got)
+		}
+	}
+}
+
+// Through a sidecar, nothing tells a slow import from a dead one.
+func TestOnlyALockOrAPersonSaysThatAnImportIsDead(t *testing.T) {
+	server := startSidecar(t)
+	slow, to := prepare(t, server, "A", "1,5,1, 2,6,1, 3,7,1,")
+	direct, other := to.sidecarCalls, write(t, "A", "8,9,1,")
+	to.sidecarCalls = intercepted{direct, func(req *pb.PublishRequest) error {
+		must(direct.Publish(t.Context(), &pb.PublishRequest{Engine: "history", Durable: true, Transactions: req.Transactions[:4]}))
+		if code, out := execute(t, "--server", server, other); code == 0 || !strings.Contains(out, "give --undo 1") {
+			t.Errorf("beside a running import: %s", out)
+		}
+		return nil
+	}}
+	must(0, slow.load(t.Context(), to))
+
+	for i, declareDead := range []func(*job){func(j *job) { j.undo = []string{"2"} }, func(j *job) { j.dir = t.TempDir() }} {
+		name := fmt.Sprint("B", i)
+		j, to := prepare(t, server, name, "1,5,1, 2,6,1, 3,7,1,")
+		if err := loadKilled(t, j, to, 4); !errors.Is(err, errKilled) {
+			t.Fatal(err)
+		}
+		j, to = prepare(t, server, name, "2,6,1, 8,9,1,")
+		declareDead(j)
+		if err := j.load(t.Context(), to); err != nil || tradesIn(t, to, name) != "2,6,1, 8,9,1," {
+			t.Errorf("%q, %v", tradesIn(t, to, name), err)
+		}
+	}
+}
+
+func TestASidecarsLookupsShowAnImportOrAnUndoOnlyOnceItHasEnded(t *testing.T) {
+	server := startSidecar(t)
+	_, to := prepare(t, server, "", "")
+	for _, step := range []struct {
+		rows         string
+		undo         []string
+		transactions int
+		want         int
+	}{{"1,5,1,1 2,6,1,2", nil, 3, 0}, {"1,5,1,1 2,6,1,2", nil, 9, 2}, {"", []string{"1"}, 2, 2}, {"", []string{"1"}, 9, 0}} {
+		j, through := prepare(t, server, "A", step.rows)
+		j.undo = step.undo
+		err := loadKilled(t, j, through, step.transactions)
+		page := must(to.feed.LookUp(t.Context(), feed.Question{Lookup: feed.Trades, Instrument: "A"}))
+		isStanding := func(f *feedpb.Found) bool { return f.Event.GetTrade() != nil && f.Bust == nil }
+		if got := len(those(page.Found, isStanding)); got != step.want {
+			t.Errorf("%+v: %v, %v", step, page, err)
 		}
 	}
 }

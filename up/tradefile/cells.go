@@ -86,14 +86,11 @@ const idBytesMax = 100
 // floatID matches what becomes of an id in a column of floating-point numbers.
 var floatID = regexp.MustCompile(`^\d+([.,]0+|([.,]\d+)?[eE]\+\d+)$|^\d{1,3}([, ]\d{3})+$`)
 
-// isNull reports whether a text is what programs write for a missing value.
-func isNull(text string) bool {
-	switch text {
-	case "", "-", `\N`, "null", "NULL", "None", "nan", "NaN", "NA", "N/A", "n/a", "#N/A":
-		return true
-	}
-	return false
-}
+// isNull reports whether a cell is empty, or has a database's null. Any other text may be somebody's name.
+func isNull(text string) bool { return text == "" || text == `\N` || text == "NULL" }
+
+// placeholders stand for a missing fee, or in each row that lacks a trade's id.
+var placeholders = []string{"-", "null", "None", "nan", "NaN", "NA", "N/A", "n/a", "#N/A"}
 
 // countFromZero reports whether the id 0 is a trade's own. Binance begins with it. Others write it in each row that lacks an id.
 func (c *columns) countFromZero() bool {
@@ -106,7 +103,8 @@ func (c *columns) countFromZero() bool {
 
 func (r *reader) tradeID() string {
 	text := r.idIn(id)
-	if text == "-1" || text == "0" && !r.countsFromZero {
+	isStrayZero := text == "0" && !r.countsFromZero
+	if text == "-1" || isStrayZero || slices.Contains(placeholders, text) {
 		return ""
 	}
 	return text

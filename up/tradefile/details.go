@@ -131,7 +131,7 @@ func (r *reader) keepRow(column int) {
 
 // fee returns the exact amount, and its asset if the file names that in a column or in the cell.
 func (r *reader) fee(column, assetColumn int) (amount, asset string) {
-	if isNull(r.Text(column)) {
+	if isNull(r.Text(column)) || slices.Contains(placeholders, r.Text(column)) {
 		return "", ""
 	}
 	number, unit := cutCurrency(r.Text(column))

@@ -129,3 +129,15 @@ func TestParquetThatEndsInAShortAmountIsWhole(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestEncodingsHavePythonsNames(t *testing.T) {
+	for name, bytes := range map[string]string{"cp932": "\x87\x40", "cp936": "\xa2\xd9", "CP949": "\xa8\xe7", "utf_8_sig": "①"} {
+		var o Options
+		if err := o.Encoding.Set(name); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+		if got, err := rowsOf("x", strings.NewReader("symbol,time,price,qty\n"+bytes+",1700000000,5,2"), o); !strings.HasPrefix(got, "① ") {
+			t.Errorf("%s: %q, %v", name, got, err)
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
@@ -28,9 +29,15 @@ func (e *Encoding) String() string { return e.name }
 // Type implements pflag.Value.
 func (*Encoding) Type() string { return "encoding" }
 
+// pythonNames has the names that Python knows and the web does not. The web's encodings include Microsoft's additions.
+var pythonNames = map[string]string{
+	"cp932": "shift_jis", "cp936": "gbk", "cp949": "euc-kr", "cp950": "big5", "cp874": "windows-874", "euc-kr": "euc-kr", "euc-jp": "euc-jp",
+	"latin-1": "latin1", "utf-8": "utf-8", "utf-8-sig": "utf-8", "utf-16": "utf-16", "utf-16-le": "utf-16le", "utf-16-be": "utf-16be",
+}
+
 // Set implements pflag.Value.
 func (e *Encoding) Set(name string) error {
-	named, err := htmlindex.Get(name)
+	named, err := htmlindex.Get(cmp.Or(pythonNames[strings.ReplaceAll(strings.ToLower(name), "_", "-")], name))
 	if err != nil {
 		return errors.New("use a name such as gbk, big5, shift_jis, euc-kr, utf-16le or windows-1252")
 	}

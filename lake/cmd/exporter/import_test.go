@@ -17,9 +17,9 @@ import (
 	"github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/testkit/wait"
+	"github.com/countinghouse/countinghouse/record/imports"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
-	"github.com/countinghouse/countinghouse/writer/engine"
 )
 
 const anyPort = "127.0.0.1:0"
@@ -112,19 +112,23 @@ func (r importRig) besideAnEngine() {
 	// The engine has the trade 1 before the import, and gets the trade 2 after it.
 	own := filepath.Join(r.TempDir(), "own.csv")
 	check(r.T, os.WriteFile(own, []byte("id,time (UTC),price,qty,buyer_account\n9,2025-01-02 09:00,9,2,al\n1,2025-01-02 12:00,1,1,al\n2,2025-01-02 13:00,2,1,bo\n"), 0o600))
+	r.fails("--own-venue", "import", "--dir", dir, "--instrument", "A", "--only", "id=9", own)
 	check(r.T, r.command("countinghouse", "import", "--dir", dir, "--instrument", "A", own).Run())
-	publish(2, "13:00:00.25")
+	r.fails("--own-venue", "import", "--dir", dir, "--instrument", "A", r.trades(1))
+	publish(2, "13:00:20.25")
 	const day = `select string_agg(concat_ws(' ', cluster, open::int, close::int, trades, volume::int, vwap, (select count(*) from instruments where instrument = 'A')))
 		from bars('1d') where instrument = 'A'`
 	if got := *sql.table(day).Rows[0][0]; got != "main 9 2 3 4 5.25 1" {
 		r.Errorf("the day of the move is %s", got)
 	}
-	var page struct{ Found []any }
-	answer, err := http.Get("http://" + up.HTTP + "/v1/fills?accountText=al")
-	check(r.T, err)
-	check(r.T, json.NewDecoder(answer.Body).Decode(&page), answer.Body.Close())
-	if len(page.Found) != 1 {
-		r.Errorf("the customer's imported fills are %v", page.Found)
+	for lookup, want := range map[string]int{"fills?accountText=al": 1, "trades?tradeId=2": 1, "trades?tradeId=2&clusters=history": 1, "trades?instrument=A": 3} {
+		var page struct{ Found []any }
+		answer, err := http.Get("http://" + up.HTTP + "/v1/" + lookup)
+		check(r.T, err)
+		check(r.T, json.NewDecoder(answer.Body).Decode(&page), answer.Body.Close())
+		if len(page.Found) != want {
+			r.Errorf("%s finds %v", lookup, page.Found)
+		}
 	}
 	check(r.T, r.command("countinghouse", "forget", "--dir", dir, "history").Run())
 	expectSum("2.00")
@@ -218,7 +222,7 @@ func (r importRig) halfUndone() {
 	w, err := countinghouse.OpenWriter(r.Context(), countinghouse.WriterOptions{Dir: history, Engine: "history", BacklogBytes: 35 << 20})
 	check(r.T, err)
 	note := fmt.Sprintf(`{"version": 1, "sequence": %d, "begins": {"undoes": [1]}}`+"\n", w.Sequence()+1)
-	check(r.T, w.Publish(w.Sequence()+1, &countinghouse.Balance{AccountText: "import", Asset: "import", Total: countinghouse.MustDecimal(engine.RunGoesOn), Data: note}))
+	check(r.T, w.Publish(w.Sequence()+1, &countinghouse.Balance{AccountText: "import", Asset: "import", Total: countinghouse.MustDecimal(imports.RunGoesOn), Data: note}))
 	check(r.T, w.Publish(w.Sequence()+1, &countinghouse.Trade{Instrument: "BTC-GBP", ID: 9, Price: countinghouse.MustDecimal("1"), Volume: 1}), w.WaitDurable(r.Context()))
 	expectTrades := func(want string, source ...string) {
 		r.Helper()

@@ -1,0 +1,50 @@
+// Package imports has the rules by which SQL and lookups show imported trades: whole, and once.
+package imports
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/countinghouse/countinghouse/record"
+)
+
+// Ledger is the account and the asset of the balances in whose data the importer lists its files.
+const Ledger = "import"
+
+// RunGoesOn is the amount of those balances while a run of the importer has not ended. Its last ones have 0.
+const RunGoesOn = "-0.000000000000000001"
+
+// ClockSlack is how far apart an old database and an engine may date one trade. A trade in the cluster history is an engine's
+// trade if it is nearer than that, and has its instrument, id and price.
+const ClockSlack = time.Minute
+
+// LedgerAccount is the number under which the records have Ledger.
+var LedgerAccount = record.TextID(Ledger)
+
+// Runs is what some records say of the importer's runs. Readers hide a run until it has ended, so that an import is seen whole.
+type Runs struct {
+	HaveEnded bool   // one has ended among the records
+	OpenAfter uint64 // the global sequence number before the first run that began after that; 0 for none
+}
+
+// Learn takes the next record.
+func (runs *Runs) Learn(r *record.Record) {
+	if !r.Type.IsAssetEntry() {
+		return
+	}
+	switch b := r.AssetEntry(); {
+	case b.Account != LedgerAccount || b.Asset.String() != Ledger:
+	case b.Amount == -1 && b.Decimals == record.AssetDecimalsMax:
+		runs.OpenAfter = cmp.Or(runs.OpenAfter, r.GlobalSeq-1)
+	default:
+		*runs = Runs{HaveEnded: true}
+	}
+}
+
+// Following returns OpenAfter of all records, given that of the earlier ones.
+func (runs Runs) Following(earlier uint64) uint64 {
+	if runs.HaveEnded {
+		return runs.OpenAfter
+	}
+	return cmp.Or(earlier, runs.OpenAfter)
+}
