@@ -152,8 +152,10 @@ func markTradesOf(ctx context.Context, engine searchable, entries []entry) error
 			if does, err := overlaps(); err != nil || !does {
 				return err
 			}
-			hasItsPrice := func(own *feedpb.Trade) bool { return isSamePrice(own.Price, trade.Price) }
-			has, err := hasTrade(ctx, engine, around(e.Instrument, trade.TradeId, e.Time, e.Time), hasItsPrice)
+			hasItsAmounts := func(own *feedpb.Trade) bool {
+				return mayEqual(own.Price, trade.Price) && mayEqual(own.Quantity, trade.Quantity)
+			}
+			has, err := hasTrade(ctx, engine, around(e.Instrument, trade.TradeId, e.Time, e.Time), hasItsAmounts)
 			entries[i].isRepeated = has
 			return err
 		})
@@ -183,9 +185,9 @@ func hasTrade(ctx context.Context, engine searchable, q *Question, fits func(*fe
 	return false, nil
 }
 
-// isSamePrice ignores the zeros that a tick adds.
-func isSamePrice(a, b string) bool {
+// mayEqual ignores the zeros that a tick or a lot adds. A trade in lots of an unknown size has no quantity.
+func mayEqual(a, b string) bool {
 	x, isA := new(big.Rat).SetString(a)
 	y, isB := new(big.Rat).SetString(b)
-	return isA && isB && x.Cmp(y) == 0
+	return !isA || !isB || x.Cmp(y) == 0
 }

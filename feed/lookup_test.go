@@ -145,7 +145,7 @@ type traded struct {
 	trades []*feedpb.Event
 }
 
-// tradesOf takes trades such as "A,7,20.5,3": the instrument, the id, the price and the seconds.
+// tradesOf takes trades such as "A,7,20.5×2,3": the instrument, the id, the price with perhaps a quantity, and the seconds.
 func tradesOf(t *testing.T, list string) *traded {
 	c := new(traded)
 	for i, text := range strings.Fields(list) {
@@ -153,6 +153,7 @@ func tradesOf(t *testing.T, list string) *traded {
 		if _, err := fmt.Sscan(strings.ReplaceAll(text, ",", " "), &e.Instrument, &trade.TradeId, &trade.Price, &e.Time); err != nil {
 			t.Fatal(err)
 		}
+		trade.Price, trade.Quantity, _ = strings.Cut(trade.Price, "×")
 		e.Time, e.Body = 17e17+e.Time*1e9, &feedpb.Event_Trade{Trade: trade}
 		c.trades = append(c.trades, e)
 	}
@@ -173,12 +174,12 @@ func (c *traded) sheet(_ context.Context, _ Viewer, q *Question, before rank) (*
 
 func TestAnImportedTradeThatAnEngineHasIsFoundOnce(t *testing.T) {
 	common := commonOf(map[string]origin{
-		"history":   tradesOf(t, "A,1,5,1 A,2,5,2 A,3,5,3 B,4,5,4 A,5,5,5 A,6,5,7"),
+		"history":   tradesOf(t, "A,1,5×1,1 A,2,5×1,2 A,3,5,3 B,4,5,4 A,5,5,5 A,6,5,7"),
 		"history-x": tradesOf(t, "A,2,5,6"),
-		"spot":      tradesOf(t, "A,6,5,49 A,2,5.00,50 A,3,6,51 A,4,5,52 A,5,5,65"),
+		"spot":      tradesOf(t, "A,1,5×2,48 A,6,5,49 A,2,5.00,50 A,3,6,51 A,4,5,52 A,5,5,65"),
 	})
 	for selected, want := range map[string]string{
-		"":        "spot 5,spot 4,spot 3,spot 2,spot 6,history-x 2,history 5,history 4,history 3,history 1",
+		"":        "spot 5,spot 4,spot 3,spot 2,spot 6,spot 1,history-x 2,history 5,history 4,history 3,history 1",
 		"history": "history 6,history 5,history 4,history 3,history 2,history 1",
 	} {
 		var got []string

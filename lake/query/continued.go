@@ -70,7 +70,8 @@ func (c *cut) repeated(cuts []*cut) *definition {
 		trades := storedName(tables.Trades)
 		conditions = append(conditions, fmt.Sprintf(`imported IN (SELECT h.global_seq FROM (FROM %s WHERE time > make_timestamptz(%d::BIGINT) AND trade_id <> 0) h
 			SEMI JOIN (FROM %s WHERE time < make_timestamptz(%d::BIGINT)) e
-			ON h.instrument = e.instrument AND h.trade_id = e.trade_id AND h.price = e.price AND abs(epoch_us(h.time) - epoch_us(e.time)) < %d)`,
+			ON h.instrument = e.instrument AND h.trade_id = e.trade_id AND h.price = e.price AND coalesce(h.quantity = e.quantity, true)
+			AND abs(epoch_us(h.time) - epoch_us(e.time)) < %d)`,
 			d.from(c, trades), first-slack, d.from(e, trades), last+slack, slack))
 	}
 	d.text, d.form = createMacro+c.of.prefix+repeatedMacro+"(imported) AS ("+strings.Join(conditions, " OR ")+")", c.form

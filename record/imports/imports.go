@@ -15,7 +15,7 @@ const Ledger = "import"
 const RunGoesOn = "-0.000000000000000001"
 
 // ClockSlack is how far apart an old database and an engine may date one trade. A trade in the cluster history is an engine's
-// trade if it is nearer than that, and has its instrument, id and price.
+// trade if it is nearer than that, and has its instrument, id and amounts.
 const ClockSlack = time.Minute
 
 // LedgerAccount is the number under which the records have Ledger.

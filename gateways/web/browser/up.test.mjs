@@ -292,7 +292,7 @@ test("it opens on an import's whole year, moves through it, and follows a replac
 test("an engine's candles go on from its venue's imported past", async () => {
   const file = `${root}/demo.csv`
   writeFileSync(file, 'time,instrument,trade_id,price,quantity,taker_side\n2024-03-05T10:00:00Z,DEMO,900001,77.5,1,buy\n')
-  await promisify(execFile)('../../../bin/countinghouse', ['import', '--dir', `${root}/first`, file])
+  await promisify(execFile)('../../../bin/countinghouse', ['import', '--dir', `${root}/first`, '--own-venue', file])
   while ((await sql("from trades where instrument = 'DEMO' and price = 77.5")).rows?.length !== 1);
   await page.goto(`http://${address}/#instrument=main/DEMO&period=1d`)
   await shows('#chart .answer', 'close 100.25')
