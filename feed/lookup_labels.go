@@ -66,6 +66,7 @@ var causes = [...]string{
 	labelsUnread:   "the writer has yet to read which texts v0.8 stored with a number",
 	labelsTooMany:  "the engine gives more ids both as a number and as a text than are kept",
 	severalNumbers: "the engine has given the text with several numbers",
+	severalTexts:   "the engine has given the number with several texts",
 }
 
 // explainDoubt refuses or completes the answer for an id whose twin is unknown.

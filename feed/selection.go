@@ -110,6 +110,7 @@ type selection struct {
 	instruments filter[record.Symbol]
 	accounts    filter[uint64]
 	texts       accountTexts
+	given       accountForms // of the request's accounts
 	orders      recentOrders
 	types       filter[string]
 	unhandled   []string // the types of corrections at which the stream must end
@@ -120,6 +121,7 @@ type selection struct {
 
 	isSearchable bool // the journal was seen to be open
 	lacksLabels  bool // the last sequence mark has said so
+	hasAllTwins  bool // see hasAccount
 }
 
 func (s Source) selection(ctx context.Context, v Viewer, req *feedpb.FollowRequest) (*selection, error) {
@@ -179,6 +181,7 @@ func (s Source) selection(ctx context.Context, v Viewer, req *feedpb.FollowReque
 			return nil, status.Errorf(codes.PermissionDenied, "accounts: %d is not an account of your participant", account)
 		}
 		sel.accounts[account] = true
+		sel.given.add(account)
 		if isText {
 			sel.addText(account)
 		}
@@ -262,8 +265,11 @@ func (s *selection) event(ctx context.Context, c *converter, rs []*record.Record
 	if err != nil {
 		return nil, err
 	}
-	if !s.namesAccount(rs) && !earlier.concerns(r, s.accounts) {
-		return nil, nil
+	if !earlier.concerns(r, s.accounts) {
+		isNamed, err := s.hasAccount(ctx, rs)
+		if err != nil || !isNamed {
+			return nil, err
+		}
 	}
 	shown, isShown, err := s.sight.showWith(ctx, r, earlier)
 	if err != nil || !isShown {

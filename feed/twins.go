@@ -25,8 +25,9 @@ type doubt uint8
 const (
 	noDoubt        doubt = iota
 	labelsUnread         // see catalog.Coverage
-	labelsTooMany        // see catalog.AreTooMany and twinOfNumber
+	labelsTooMany        // see catalog.AreTooMany
 	severalNumbers       // see catalog.HasSeveral
+	severalTexts         // see twinOfNumber
 )
 
 func (s Source) findLabel(ctx context.Context, l catalog.Label) (number uint64, isStated bool, err error) {
@@ -142,7 +143,7 @@ func (l *looking) twinOfNumber(ctx context.Context, kind catalog.IDKind, number 
 	case len(texts) == 0:
 		return l.absentTwin(ctx, kind)
 	case len(texts) > 1:
-		return twin{texts[0].number, labelsTooMany}, nil
+		return twin{texts[0].number, severalTexts}, nil
 	}
 	return texts[0], nil
 }

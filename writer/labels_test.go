@@ -106,6 +106,15 @@ func typesFollowed(t *testing.T, w *Writer, o FollowOptions) string {
 	return strings.Join(types, " ")
 }
 
+func storageOf(t *testing.T, o WriterOptions) *client.Client {
+	shards, err := client.LoadMap(o.Shards)
+	noError(t, err)
+	storage, err := client.New(shards, client.Options{})
+	noError(t, err)
+	t.Cleanup(func() { storage.Close() })
+	return storage
+}
+
 func expectAnswers(t *testing.T, pairs ...string) {
 	t.Helper()
 	for i := 0; i < len(pairs); i += 2 {
@@ -136,6 +145,17 @@ func TestAWriterLearnsTheLabelsOfV08(t *testing.T) {
 		answerOf(t, l.Fills, Lookup{Text: "alice"}), "trade omission",
 		answerOf(t, l.Fills, Lookup{ID: 7}), "undone omission",
 	)
+	server := httptest.NewServer(feed.NewServer(feed.Source{Storage: storageOf(t, o)}, func(context.Context) (feed.Viewer, error) { return feed.Viewer{All: true}, nil }))
+	t.Cleanup(server.Close)
+	for _, filter := range []string{"accounts=7", "accountTexts=alice"} {
+		answer, err := server.Client().Get(server.URL + "?untilNow=true&corrections=true&" + filter)
+		noError(t, err)
+		text, err := io.ReadAll(answer.Body)
+		noError(t, errors.Join(err, answer.Body.Close()))
+		if !strings.Contains(string(text), "the writer has yet to read") {
+			t.Errorf("%s passes over an event that may be hers: %s", filter, text)
+		}
+	}
 
 	w = reopenWithAllLabels(t, w, o)
 	const hers = "order trade bust trade order cancel"
@@ -216,6 +236,9 @@ func TestANumberFindsEachOfItsTexts(t *testing.T) {
 		answerOf(t, l.Fills, Lookup{ID: 7}), "omission",
 		answerOf(t, l.Fills, Lookup{Text: "alice"}), codes.FailedPrecondition.String(),
 	)
+	if page, _ := l.Fills(t.Context(), Lookup{ID: 7}); !strings.Contains(page.Omission, "several texts") {
+		t.Errorf("the omission is %q", page.Omission)
+	}
 
 	for n := range catalog.TextsMax {
 		noError(t, w.Publish(w.Sequence()+1, Deposit{Account: 7, AccountText: fmt.Sprint("name ", n), Amount: one}))
@@ -287,11 +310,7 @@ func TestAWriterLearnsTrimmedLabelsFromTheLake(t *testing.T) {
 	w := openWriter(t, o)
 	publishAsV08(t, w, Trade{Instrument: "ABC", ID: 1, IDText: "t", Price: one, Volume: 1})
 	noError(t, w.Close())
-	shards, err := client.LoadMap(o.Shards)
-	noError(t, err)
-	storage, err := client.New(shards, client.Options{})
-	noError(t, err)
-	defer storage.Close()
+	storage := storageOf(t, o)
 	journal, err := storage.Journal(t.Context())
 	noError(t, err)
 	_, err = storage.TrimJournal(t.Context(), &storagepb.JournalTrimRequest{Through: journal.End})
