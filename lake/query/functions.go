@@ -93,7 +93,7 @@ func textIDs(arguments []Vector, rows int, out bindings.Vector) error {
 			ids.setNull(row)
 			continue
 		}
-		Slice[uint64](ids, rows)[row] = record.TextID(string(texts.Bytes(row)))
+		Slice[uint64](ids, rows)[row] = record.TextID(texts.lentText(row))
 	}
 	return nil
 }

@@ -1,8 +1,8 @@
 package query
 
 // The census reads only some files, so it can miss a rare form of an id. The writer's last sequence mark says which forms there
-// are. This file reads the other files until it has found those. Where no mark speaks, it looks for a text alone among the
-// numbers with texts, because that would show as its hash.
+// are. This file reads the other files until it has found those. Where no mark speaks, it looks for the other form with a
+// text, because a text alone would show as its hash, and a number with a text as that text.
 
 import (
 	"context"
@@ -37,12 +37,17 @@ func (m lastMark) forms(kind idKind) (forms idForms) {
 	return forms
 }
 
-// covered returns the global sequence number up to which the mark states all forms.
-func (m lastMark) covered() uint64 {
-	if !m.IsComplete {
-		return 0
+// lacking returns the forms that may exist besides those found, and the global sequence number after which they may lie.
+func (m lastMark) lacking(kind idKind, found idForms) (sought idForms, after uint64) {
+	switch stated := m.forms(kind); {
+	case stated&^found != 0:
+		return stated &^ found, 0
+	case !m.IsComplete && found.has(asText|asBoth):
+		return (asText | asBoth) &^ found, 0
+	case found.has(asBoth): // the first number with a text brings a mark, and the first text alone need not
+		return asText &^ found, m.globalSeq
 	}
-	return m.globalSeq
+	return 0, 0
 }
 
 // swept says that the rows of a column up to a global sequence number lack some forms.
@@ -62,11 +67,7 @@ func (s *census) sweep(ctx context.Context, c *cut) error {
 	}
 	for i, column := range shownIDs {
 		kind := column.kind()
-		found, stated := c.facts.ids.forms[kind], s.mark.forms(kind)
-		sought, after := stated&^found, uint64(0)
-		if sought == 0 && found.has(asBoth) {
-			sought, after = asText&^found, s.mark.covered()
-		}
+		sought, after := s.mark.lacking(kind, c.facts.ids.forms[kind])
 		if sought == 0 {
 			continue
 		}
