@@ -37,10 +37,6 @@ func (w *window) openOutline(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := c.execute(ctx, "SET SESSION "+freshTypes+" = true"); err != nil {
-			c.disconnect()
-			return err
-		}
 		w.outline = &outline{Conn: c}
 	}
 	if w.outline.zone != w.zone {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/countinghouse/countinghouse/lake/query/internal/prune"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -80,13 +81,10 @@ func (w *window) begin(ctx context.Context, query string, args ...*string) (end 
 		_ = w.exec(always, "ROLLBACK") // it fails if the transaction has not begun
 		w.resetReadings(always, false) // the next statement is described without these files
 	}
-	if err = w.exec(always, "BEGIN; SET SESSION "+freshTypes+" = true"); err == nil {
+	if err = w.exec(always, "BEGIN"); err == nil {
 		err = w.selectFiles(ctx, withValues(query, args))
 	}
 	if err != nil {
-		end() // a transaction that has failed takes no SET
-	}
-	if err = cmp.Or(err, w.exec(always, "SET SESSION "+freshTypes+" = false")); err != nil {
 		end()
 		return nil, err
 	}
@@ -94,11 +92,24 @@ func (w *window) begin(ctx context.Context, query string, args ...*string) (end 
 }
 
 // freshTypes is a setting that makes DuckDB derive a plan's types again after each step of the optimizer. Without it,
-// json_serialize_plan checks some plans against outdated types, and fails.
+// json_serialize_plan checks some plans against outdated types, and fails. With it, a plan takes half as long again.
 const freshTypes = "debug_verify_column_bindings"
 
-// plan returns a query's optimized plan as JSON, or DuckDB's reason for having none. This thread computes the
-// argument of a table function. For a select list it would spin while another thread works.
+// plan returns a query's optimized plan as JSON, or DuckDB's reason for having none.
 func (w *window) plan(ctx context.Context, query string) (string, error) {
-	return w.text(ctx, "FROM repeat(json_serialize_plan($1::VARCHAR, optimize := true, skip_null := true)::VARCHAR, 1)", query)
+	// This thread computes the argument of a table function. For a select list it would spin while another thread works.
+	const serialize = "FROM repeat(json_serialize_plan($1::VARCHAR, optimize := true, skip_null := true)::VARCHAR, 1)"
+	plan, err := w.text(ctx, serialize, query)
+	if err != nil || !strings.HasPrefix(plan, `{"error":true`) {
+		return plan, err
+	}
+	always := context.WithoutCancel(ctx)
+	if err := w.exec(always, "SET SESSION "+freshTypes+" = true"); err != nil {
+		return "", err
+	}
+	plan, err = w.text(ctx, serialize, query)
+	if err != nil {
+		_ = w.exec(always, "ROLLBACK") // a transaction that has failed takes no SET
+	}
+	return plan, cmp.Or(err, w.exec(always, "SET SESSION "+freshTypes+" = false"))
 }
