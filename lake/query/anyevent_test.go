@@ -30,6 +30,7 @@ import (
 // Each field of each kind of event is in SQL and in the lake's files as it was sent, and the files give the shards' bytes.
 func TestAnyEventComesBack(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	w := must(writer.Open(t.Context(), writer.Options{Dir: t.TempDir(), BacklogBytes: 35 << 20}))
 	defer w.Close()
 	shards := must(client.New(must(client.LoadMap(w.Shards())), client.Options{}))

@@ -156,11 +156,7 @@ func registerCast(conn bindings.Connection, from, to *Type, cost int64) error {
 func typeIn(v bindings.Vector) *Type {
 	l := bindings.VectorGetColumnType(v)
 	defer bindings.DestroyLogicalType(&l)
-	t, err := typeOf(l) // it knows all numbers and texts
-	if err != nil {
-		return nil
-	}
-	return t
+	return anyTypeOf(l)
 }
 
 //export countinghouse_cast

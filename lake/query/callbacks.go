@@ -14,7 +14,6 @@ package query
 import "C"
 
 import (
-	"cmp"
 	"encoding/binary"
 	"fmt"
 	"runtime/cgo"
@@ -99,7 +98,7 @@ func countinghouse_scalar(p, input, output unsafe.Pointer) {
 		t := s.parameters[min(i, len(s.parameters)-1)]
 		v := bindings.DataChunkGetVector(chunk, bindings.IdxT(i))
 		if t == anyType {
-			t = cmp.Or(typeIn(v), t)
+			t = typeIn(v)
 		}
 		arguments[i] = newVector(t, v)
 	}

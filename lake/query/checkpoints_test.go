@@ -240,6 +240,7 @@ func (a answering) lines() (orders, listed, balances, positions []string) {
 // The engine has stops, busts, late events, a late lot and a delisting, and reuses a few ids.
 func TestThePresentOfAnotherEngineIsThatOfSQL(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	e := &engine{
 		Rand: rand.New(rand.NewPCG(1, 114)), t: t, minor: ch.MustDecimal("0.01"), details: true,
 		pairs: make(map[string]ch.Pair), clock: time.Date(2025, 3, 5, 12, 0, 0, 0, time.UTC),
@@ -293,6 +294,7 @@ func TestThePresentOfAnotherEngineIsThatOfSQL(t *testing.T) {
 // The exchange has pairs, icebergs, stops, amends, busts, long ids of clients, and orders that outlive a settlement.
 func TestThePresentOfOurExchangeIsThatOfSQL(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	v := openOwnVenue(1)
 	trade := func(requests int) (records int, at time.Time) {
 		for i := range requests {
@@ -340,6 +342,7 @@ func presentIn(ctx context.Context, c *feed.Client) (*feedpb.PresentPart, error)
 
 func TestThePresentIsWholeWhereverTheRecordsLie(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	v := runTrader(t, 2, 160)
 	lakeServer, stopLakes := serveLakes(t, map[string]*warehouse.Lake{"": v.lake, "old": v.lake})
 	shards := must(v.shards.WriteMap())

@@ -76,6 +76,7 @@ func checkAnswers(t *testing.T, records []record.Record, answers map[string]stri
 
 func TestIDsAndTradingDays(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	const seller = math.MaxUint64 - 1
 	records := laketest.Nights(t, 2, seller)
 	for i := range records {

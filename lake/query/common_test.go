@@ -116,6 +116,7 @@ func TestAClusterCountsAsEmptyOnlyIfItsShardsSaySo(t *testing.T) {
 
 func TestTheCommonView(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	ctx := t.Context()
 	spotWriter, trade, spot := tradingCluster(t, "spot", "USD", "0.01", 7)
 	coinWriter, _, coin := tradingCluster(t, "coin-m", "BTC", "0.00000001", 8)

@@ -222,7 +222,7 @@ func (w *window) checked(ctx context.Context, query string, args []*string) (str
 		}
 		check.passAsText(c)
 	}
-	if err := check.splitIDs(tokens); err != nil {
+	if err := w.checkSplitIDs(ctx, tokens); err != nil {
 		return "", err
 	}
 	if err := check.goneForms(tokens); err != nil {

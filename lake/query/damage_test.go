@@ -200,11 +200,13 @@ var marketQueries = []string{
 func TestAHarmedLakeAnswersRightlyOrFails(t *testing.T) {
 	long.Scenario(t)
 	t.Run("few files", func(t *testing.T) {
+		t.Parallel()
 		m := openMarket(t)
 		m.tradeFor(3)
 		checkHarms(t, connectTo(t, Config{Lake: m.lake, Threads: 1}), len(harms), marketQueries...)
 	})
 	t.Run("a copy with many files", func(t *testing.T) {
+		t.Parallel()
 		m, copied := openMarket(t), t.TempDir()
 		m.tradeFor(3)
 		must(0, os.CopyFS(copied, os.DirFS(directoryOf(m.lake.Root()))))

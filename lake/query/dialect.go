@@ -3,6 +3,7 @@ package query
 // This file applies package dialect, and defines the functions in Go that its statements call.
 
 import (
+	"cmp"
 	"context"
 	"encoding/json/jsontext"
 	"errors"
@@ -70,10 +71,10 @@ func hasMicros(sqlType string) bool {
 // convertTimes applies dialect.TimeText and dialect.Rounded to the texts of which only DuckDB knows that they stand for times.
 func (c *Conn) convertTimes(ctx context.Context, tokens []sqltext.Token, types []string) error {
 	var asked []int
-	isOfEvents := dialect.EventTimes(tokens)
+	fateAt := dialect.Fates(tokens)
 	for at, t := range tokens {
 		text, _ := dialect.PlainText(t)
-		mayBeRounded := dialect.Rounded(text) != text && !isOfEvents(at)
+		mayBeRounded := dialect.Rounded(text) != text && fateAt(at) != dialect.IsCut
 		if converted, err := dialect.TimeText(text); err != nil || converted != text || mayBeRounded {
 			asked = append(asked, at)
 		}
@@ -90,7 +91,7 @@ func (c *Conn) convertTimes(ctx context.Context, tokens []sqltext.Token, types [
 	(&inference{Conn: d, tokens: tokens, types: types}).typesAt(ctx, untyped, found)
 	for _, at := range asked {
 		text, _ := dialect.PlainText(tokens[at])
-		converted, err := asTime(text, found[at], func() bool { return isOfEvents(at) })
+		converted, err := asTime(text, found[at], func() dialect.Fate { return fateAt(at) })
 		if err != nil {
 			return err
 		}
@@ -100,8 +101,11 @@ func (c *Conn) convertTimes(ctx context.Context, tokens []sqltext.Token, types [
 }
 
 // asTime returns the text that DuckDB casts to a type as PostgreSQL casts the given one.
-func asTime(text, sqlType string, isOfEvents func() bool) (string, error) {
-	if rounded := dialect.Rounded(text); rounded != text && hasMicros(sqlType) && !isOfEvents() {
+func asTime(text, sqlType string, fate func() dialect.Fate) (string, error) {
+	if err := dialect.Check(text, fate); err != nil {
+		return "", err
+	}
+	if rounded := dialect.Rounded(text); rounded != text && hasMicros(sqlType) && fate() != dialect.IsCut {
 		text = rounded
 	}
 	if !isTime(sqlType) {
@@ -127,12 +131,12 @@ func typesAsArguments(tokens []sqltext.Token, parameters int, places []int) map[
 // withTimes returns the arguments of a statement, with asTime applied.
 func (s *Statement) withTimes(args []*string) ([]*string, error) {
 	args = slices.Clone(args)
-	ofEvents := sync.OnceValue(s.parametersOfEvents)
+	fates := sync.OnceValue(s.fatesOfParameters)
 	for i, value := range args {
 		if value == nil {
 			continue
 		}
-		converted, err := asTime(*value, s.types[i], func() bool { return ofEvents()[i] })
+		converted, err := asTime(*value, s.types[i], func() dialect.Fate { return fates()[i] })
 		if err != nil {
 			return nil, asRefusal(err)
 		}
@@ -141,13 +145,13 @@ func (s *Statement) withTimes(args []*string) ([]*string, error) {
 	return args, nil
 }
 
-// parametersOfEvents says of each parameter whether it is compared with the times of events.
-func (s *Statement) parametersOfEvents() []bool {
-	tokens, each := sqltext.Tokens(s.uncast), make([]bool, len(s.types))
-	isOfEvents := dialect.EventTimes(tokens)
+// fatesOfParameters says of each parameter whether it is compared with the times of events.
+func (s *Statement) fatesOfParameters() []dialect.Fate {
+	tokens, each := sqltext.Tokens(s.uncast), make([]dialect.Fate, len(s.types))
+	fateAt := dialect.Fates(tokens)
 	for at, t := range tokens {
-		if i := parameterIndex(t, len(each)); i >= 0 && isOfEvents(at) {
-			each[i] = true
+		if i := parameterIndex(t, len(each)); i >= 0 && each[i] != dialect.IsCut {
+			each[i] = cmp.Or(fateAt(at), each[i])
 		}
 	}
 	return each

@@ -30,6 +30,7 @@ func firstCell(t *testing.T, c *Conn, text string, args ...*string) (name, value
 // Package pgserver compares literals with PostgreSQL. These are parameters, our own functions, and the other ways to ask.
 func TestEveryInterfaceHasPostgreSQLsMeanings(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	c := connect(t)
 	for _, k := range []struct{ text, argument, want string }{
 		{"select ($1::timestamptz)::text", "2026-07-14 10:30 BST", "2026-07-14 09:30:00+00"},
@@ -68,6 +69,20 @@ func TestEveryInterfaceHasPostgreSQLsMeanings(t *testing.T) {
 		{"select $1::timestamp(0)::text", "1990-01-01 00:00:00.5", "1990-01-01 00:00:00"},
 		{"select age(timestamp '2026-12-14', $1)::text", "2026-12-13", "1 day"},
 		{"select json_object('a', $1, 'b', [timetz '10:30:00+00'])::text", "x", `{"a":"x","b":["10:30:00+00"]}`},
+		{"select to_json({'a': timetz '10:30:00+02', 'b': $1::timestamp})::text", "2026-12-14", `{"a":"10:30:00+02","b":"2026-12-14T00:00:00"}`},
+		{"select to_json([$1]::timestamp[1])::text", "2026-12-14", "x::timestamp[]"},
+		{"select avg(to_microseconds(n * n + $1))::text from range(1, 1001) r(n)", "0", "00:00:00.333834"},
+		{"select mean(columns('x'))::text from (select to_microseconds(n * n + $1) as x from range(1, 1001) r(n))", "0", "00:00:00.333834"},
+		{"select a::text from (select 'a' as k, $1::interval as x) pivot (avg(x) for k in ('a'))", "1 day", "avg(epoch(x))"},
+		{"select a::text from (select 'a' as k, $1::int - 1 as x) pivot (avg(x) for k in ('a'))", "3", "2"},
+		{"select x.avg()::text from (select $1::interval as x)", "1 day", "avg(epoch(x))"},
+		{"select list_avg([$1::interval])::text", "1 day", "avg(epoch(x))"},
+		{"select x.avg()::text from (select $1::int - 1 as x)", "3", "2"},
+		{"select (x::timestamp[])[1]::text from (select $1::text as x)", "[2026-12-14 10:30:05.1234567]", "2026-12-14 10:30:05.123457"},
+		{"select count(*)::text from trades join unnest($1::timestamptz[]) u(t) on time = t", "['2026-12-14 10:30:05.1234567']", "six decimals"},
+		{"select count(*)::text from trades join (values ($1::timestamptz)) v(time) using (time)", "2026-12-14 10:30:05.1234567", "six decimals"},
+		{"with v as (select timestamptz '2026-12-14 10:30:05.1234567' as t) select $1 from trades, v where t = trades.time", "", "six decimals"},
+		{"select count(*)::text from trades join unnest($1::timestamptz[]) u(t) on time = t", "['2026-12-14 10:30:05.123456000']", "0"},
 		{"select $1::timestamp_ns::text", "2026-12-14 10:30:05.123456789", "2026-12-14 10:30:05.123456789"},
 		{"select (((1, null) = ($1, 2)) is null)::text", "1", "true"},
 		{"select count(*)::text from trades where instrument = 'copy trade' or instrument = $1 -- query(", "A", "0"},
@@ -80,6 +95,7 @@ func TestEveryInterfaceHasPostgreSQLsMeanings(t *testing.T) {
 	for _, condition := range []string{
 		"time = $1", "$1::timestamptz = t.time", "time between $1 and $1", "time in ($1)", "time = 'SENT'", "t.time = timestamptz 'SENT'",
 		"time = cast('SENT' as timestamp with time zone)", "time = (left('a', 0) || $1)::timestamptz",
+		"time in (select unnest(array['SENT']::timestamptz[]))", "time = any(select unnest([$1]::timestamptz[]))", "time = any(string_split($1, ',')::timestamptz[])",
 		"time = any(array['SENT']::timestamptz[])", `time = any('["SENT"]'::timestamptz[])`,
 	} {
 		const events = "(select time from trades union all select timestamptz '2026-12-14 10:30:05.123456Z') t"

@@ -16,6 +16,7 @@ import (
 // The foreign lake is as long as the one that the engine has checked.
 func TestSQLDoesNotJoinTwoHistories(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	dir, ctx := t.TempDir(), t.Context()
 	l, err := warehouse.Open(ctx, dir, warehouse.Options{})
 	if err != nil {

@@ -38,21 +38,9 @@ func (w *window) checkOrderOfIDs(ctx context.Context, tokens []sqltext.Token) er
 	if at < 0 && !sortsByPlace(tokens) {
 		return nil
 	}
-	query := withUnknownValues(withoutMarksInCasts(tokens))
-	if inner, ok := explained(query); ok {
-		query = inner
-	}
-	if err := w.sketchMarking(ctx, query, mixed); err != nil {
+	plan, err := w.markedPlan(ctx, tokens, mixed)
+	if err != nil || !hasMarked(plan, orderedBy) {
 		return err
-	}
-	text, err := w.outline.text(ctx, "FROM repeat(json_serialize_plan($1::VARCHAR, optimize := false, skip_null := true)::VARCHAR, 1)", query)
-	if err != nil {
-		return err
-	}
-	var plan any
-	_ = json.Unmarshal([]byte(strings.NewReplacer(`:-Infinity`, `:0`, `:Infinity`, `:0`, `:NaN`, `:0`).Replace(text)), &plan) // the query reports why it has no plan
-	if !sortsMarked(plan) {
-		return nil
 	}
 	name := "id"
 	if at >= 0 {
@@ -60,6 +48,23 @@ func (w *window) checkOrderOfIDs(ctx context.Context, tokens []sqltext.Token) er
 	}
 	return refuse("the "+name+" has both numbers and texts, so it has no order",
 		"Write "+name+"::text to sort or compare them as texts, or try_cast("+name+" AS bigint) for the numbers alone.")
+}
+
+// markedPlan returns the plan of a statement in which some columns have mixedMark.
+func (w *window) markedPlan(ctx context.Context, tokens []sqltext.Token, marked []string) (plan any, _ error) {
+	query := withUnknownValues(withoutMarksInCasts(tokens))
+	if inner, ok := explained(query); ok {
+		query = inner
+	}
+	if err := w.sketchMarking(ctx, query, marked); err != nil {
+		return nil, err
+	}
+	text, err := w.outline.text(ctx, "FROM repeat(json_serialize_plan($1::VARCHAR, optimize := false, skip_null := true)::VARCHAR, 1)", query)
+	if err != nil {
+		return nil, err
+	}
+	_ = json.Unmarshal([]byte(strings.NewReplacer(`:-Infinity`, `:0`, `:Infinity`, `:0`, `:NaN`, `:0`).Replace(text)), &plan) // the query reports why it has no plan
+	return plan, nil
 }
 
 // sortsByPlace reports whether a statement may sort by a column that it does not name.
@@ -95,15 +100,24 @@ var (
 	bySecondArgument = []string{"arg_min", "arg_max", "min_by", "max_by"}
 )
 
-// sortsMarked reports whether a part of a plan orders a value with mixedMark.
-func sortsMarked(part any) bool {
+// hasMarked reports whether a node in a part of a plan uses a value with mixedMark in some way.
+func hasMarked(part any, usedBy func(node map[string]any) []any) bool {
+	isWithin := func(inner any) bool { return hasMarked(inner, usedBy) }
 	switch part := part.(type) {
 	case []any:
-		return slices.ContainsFunc(part, sortsMarked)
+		return slices.ContainsFunc(part, isWithin)
 	case map[string]any:
-		return slices.ContainsFunc(orderedBy(part), isMarked) || slices.ContainsFunc(slices.Collect(maps.Values(part)), sortsMarked)
+		return slices.ContainsFunc(usedBy(part), isMarked) || slices.ContainsFunc(slices.Collect(maps.Values(part)), isWithin)
 	}
 	return false
+}
+
+// functionOf returns the name of the function that a node of a plan calls, or "".
+func functionOf(node map[string]any) (name string) {
+	if path, _ := field(node, "qname", "path").([]any); len(path) > 0 {
+		name, _ = path[len(path)-1].(string)
+	}
+	return name
 }
 
 // orderedBy returns the expressions that a node of a plan compares by size.
@@ -111,10 +125,7 @@ func orderedBy(node map[string]any) []any {
 	kind, _ := node["type"].(string)
 	joinsBy, _ := node["comparison"].(string)
 	children, _ := node["children"].([]any)
-	function := ""
-	if path, _ := field(node, "qname", "path").([]any); len(path) > 0 {
-		function, _ = path[len(path)-1].(string)
-	}
+	function := functionOf(node)
 	switch {
 	case node["null_order"] != nil:
 		return []any{node["expression"]}

@@ -13,6 +13,7 @@ import (
 
 func TestAnotherEnginesDaysAndStatements(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	d := ch.MustDecimal
 	w := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20, Currency: "USD", Pairs: []ch.Pair{
 		{Instrument: "PERP", Tick: d("1")}, {Instrument: changing, Tick: d("1")}, {Instrument: "ETH/USD", Tick: d("1"), Base: "ETH", Quote: "USD", Lot: d("0.1")},

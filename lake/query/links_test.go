@@ -3,13 +3,17 @@
 package query
 
 import (
+	"cmp"
 	"fmt"
+	"os"
+	"slices"
 	"testing"
 
 	ch "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/internal/oldlake"
 	"github.com/countinghouse/countinghouse/lake/tables"
+	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -20,6 +24,7 @@ func alone(field, text string) string {
 
 func TestAnAccountThatGetsItsNumberLaterIsOneAccount(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	s := openStore(t, "spot")
 	s.send(
 		"deposit 'accountText': 'alice', 'amount': '100'", "balance 'accountText': 'alice', 'asset': 'BTC', 'total': '1'",
@@ -52,6 +57,7 @@ func TestAnAccountThatGetsItsNumberLaterIsOneAccount(t *testing.T) {
 
 func TestATextAloneFindsItsOrderAndItsTrade(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	s := openStore(t, "spot")
 	const bid = "'account': 7, 'side': 'SIDE_BUY', 'price': '10', 'quantity': '30'"
 	s.send(
@@ -81,6 +87,7 @@ func TestATextAloneFindsItsOrderAndItsTrade(t *testing.T) {
 
 func TestTheTradeIDZeroIsANumber(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	s := openStore(t, "history")
 	s.send("trade 'tradeText': '0', "+someTrade, "trade 'tradeId': 10, "+someTrade, "trade 'tradeId': 9, "+someTrade)
 	s.everywhere(replies{
@@ -118,23 +125,44 @@ func TestTheCensusFindsARareOldForm(t *testing.T) {
 	m.publish(24*200, ch.Account{ID: 1, Participant: "desk"}) // it has a mark
 	m.export()
 	want.check(t, "before the last mark", connectTo(t, Config{Lake: m.lake}))
+	marks := must(m.lake.Files(t.Context(), tables.CashMovements))
+	newest := slices.MaxFunc(marks, func(a, b warehouse.File) int { return cmp.Compare(a.Last, b.Last) })
+	path, _ := warehouse.LocalPath(newest.Path)
+	must(0, os.Truncate(path, 10))
+	want.check(t, "without a mark, as in a lake of v0.8", connectTo(t, Config{Lake: m.lake}))
 }
 
 func TestAClientsIDOrAReferenceInTwoFormsIsComparedByItsText(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	s := openStore(t, "spot")
 	s.send(
 		"order 'orderId': 5, 'clientOrderText': 'c', 'account': 7, 'side': 'SIDE_BUY', 'price': '10', 'quantity': '3'",
 		"cancel 'orderId': 5, 'clientOrderId': 6, 'clientOrderText': 'c'",
 		"deposit 'account': 7, 'amount': '1', 'referenceText': 'r'", "withdrawal 'account': 7, 'amount': '1', 'reference': 3, 'referenceText': 'r'",
 	)
-	const ofClient, ofReference = "refused: Compare client_order_text", "refused: Compare reference_text"
+	const ofClient, ofReference = "refused: by client_order_text", "refused: by reference_text"
 	s.everywhere(replies{
-		"select event from order_events where client_order_id = 6":                                          ofClient,
-		"select count(*) from orders join order_events using (order_id, client_order_id)":                   ofClient,
-		"select count(*) from asset_entries where reference in (3, 4)":                                      ofReference,
-		"select count(*) from asset_entries a, asset_entries b where a.reference = b.reference":             ofReference,
-		"select event, client_order_id from order_events where client_order_text = 'c' order by global_seq": "order c; cancel 6",
-		"select event from asset_entries where reference::text = '3'":                                       "withdrawal",
+		"select event from order_events where client_order_id = 6":                                                    ofClient,
+		"select count(*) from orders join order_events using (order_id, client_order_id)":                             ofClient,
+		"select count(*) from asset_entries where reference in (3, 4)":                                                ofReference,
+		"select count(*) from asset_entries a, asset_entries b where a.reference = b.reference":                       ofReference,
+		"select event, client_order_id from order_events where client_order_text = 'c' order by global_seq":           "order c; cancel 6",
+		"select count(distinct reference) from asset_entries":                                                         ofReference,
+		"select count(distinct reference) over () from asset_entries":                                                 ofReference,
+		"select distinct client_order_id from order_events":                                                           ofClient,
+		"select distinct on (client_order_id) event from order_events":                                                ofClient,
+		"select r, count(*) from (select reference as r from asset_entries) group by 1":                               ofReference,
+		"select coalesce(reference, '-'), sum(amount) from asset_entries group by all":                                ofReference,
+		"select count(*) over (partition by client_order_id) from order_events":                                       ofClient,
+		"select client_order_id from orders union select client_order_id from order_events":                           ofClient,
+		"select client_order_id from order_events except all select client_order_id from orders":                      ofClient,
+		"select mode(reference) from asset_entries":                                                                   ofReference,
+		"with r(id) as (select reference from asset_entries) select count(*) from r a join r b using (id)":            ofReference,
+		"select count(*) from orders where 'c' in (select client_order_id from order_events)":                         ofClient,
+		"select count(distinct reference_text), count(reference), count(distinct reference::text) from asset_entries": "1 2 2",
+		"select client_order_id from orders union all select client_order_id from orders":                             "c; c",
+		"select count(distinct reference) from stored.asset_entries":                                                  "2",
+		"select event from asset_entries where reference::text = '3'":                                                 "withdrawal",
 	})
 }

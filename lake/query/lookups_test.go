@@ -30,6 +30,7 @@ import (
 // all the time.
 func TestLookupsAgreeWithSQL(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	cluster := testcluster.StartWith(t, localcluster.Options{Args: []string{"--memtable-bytes=16384"}, Shards: []localcluster.Shard{
 		{Name: "s1", Replicas: 3, Instruments: []string{record.AccountStream, "AAA", "BBB"}},
 		{Name: "s2", Replicas: 3, Instruments: []string{"CCC", "DDD"}},

@@ -53,6 +53,9 @@ func TestAnotherEnginesDataComesBack(t *testing.T) {
 		{"stated", "0.01", false, true, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if hasBucket := c.details && !c.stated; !hasBucket { // a bucket needs the environment
+				t.Parallel()
+			}
 			e := &engine{
 				Rand: rand.New(rand.NewPCG(uint64(seed), 60)), t: t, minor: ch.MustDecimal(c.minor), large: c.large, details: c.details, stated: c.stated,
 				pairs: make(map[string]ch.Pair), clock: time.Date(2025, 3, 5, 12, 0, 0, 0, time.UTC),

@@ -90,6 +90,7 @@ func TestWaitingStatementsShareAFailure(t *testing.T) {
 // The listing and the lake's last record belong to the absent shard. Every exporter and engine here is a new one.
 func TestExportAndSQLGoOnWithoutAnInstrumentsShard(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	s, ctx := laketest.StartShards(t, 1), t.Context()
 	l, err := warehouse.Open(ctx, t.TempDir(), warehouse.Options{})
 	if err != nil {

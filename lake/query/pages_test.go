@@ -348,6 +348,7 @@ func trimTo(t *testing.T, shards *client.Client, lake *warehouse.Lake, position 
 
 func TestLookupsAreWholeWhereverTheRecordsLie(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	for seed := range uint64(2) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			v := runTrader(t, seed, 160)
@@ -388,6 +389,7 @@ func checkWithoutLake(t *testing.T, shards, lakeServer string, stopLakes func())
 
 func TestTradesIncludeThoseOfImports(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	own, imported := runTrader(t, 2, 40), runTrader(t, 3, 80)
 	lakeServer, _ := serveLakes(t, map[string]*warehouse.Lake{"history": imported.lake})
 	c := lookupsInList(t, lakeServer,

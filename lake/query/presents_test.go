@@ -80,6 +80,7 @@ func (v *trader) move(t *testing.T, r shardmove.Request) {
 // The engine goes on between the steps. One server sees all of them, and a new one begins after each.
 func TestThePresentAndTheListsAreThoseOfSQLWhileTheRecordsMove(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	v := &trader{shards: laketest.StartShardsWith(t, 3, changing), engine: &engine{
 		Rand: rand.New(rand.NewPCG(4, 114)), t: t, minor: ch.MustDecimal("0.01"), details: true, stated: true,
 		pairs: make(map[string]ch.Pair), clock: time.Date(2025, 3, 5, 12, 0, 0, 0, time.UTC),
@@ -142,6 +143,7 @@ func writerAlone(t *testing.T) (*ch.Writer, *client.Client) {
 // Only the lake has the order's insert, and no checkpoint has the order.
 func TestAnOrderThatEndedLongAgoComesBackEverywhere(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	w, shards := writerAlone(t)
 	f, now := newFolding(t, shards), time.Now().Add(time.Hour)
 	publish := func(entries ...ch.Entry) {
@@ -183,6 +185,7 @@ func TestAnOrderThatEndedLongAgoComesBackEverywhere(t *testing.T) {
 
 func TestALateLotCountsForAnOrderWithVolumesAndQuantities(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	w, shards := writerAlone(t)
 	f, one := newFolding(t, shards), ch.MustDecimal("1")
 	must(0, w.ListPairs(t.Context(), ch.Pair{Instrument: "A", Tick: one}))

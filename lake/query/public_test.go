@@ -107,6 +107,7 @@ const someTrade = "'price': '10', 'quantity': '10', 'takerSide': 'SIDE_BUY'"
 
 func TestPublicHasWhatWasSent(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	s := openStore(t, "spot")
 	s.send(
 		"accountOpened 'accountText': 'alice', 'participant': 'firm'",
@@ -153,6 +154,7 @@ func TestPublicHasWhatWasSent(t *testing.T) {
 
 func TestIDsAreNumbersUntilOneIsAText(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	s := openStore(t, "spot")
 	s.send("trade 'tradeId': 9, 'takerAccount': 7, "+someTrade, "trade 'tradeId': 10, "+someTrade)
 	c := connectTo(t, Config{Client: s.shards, Lake: s.lake})
@@ -190,6 +192,7 @@ func TestIDsAreNumbersUntilOneIsAText(t *testing.T) {
 
 func TestAnIDWithANumberAndATextIsOneThing(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	s := openStore(t, "spot")
 	s.send(
 		"order 'orderId': 4000000000000000005, 'orderText': 'o-5', 'account': 7, 'accountText': 'alice', 'side': 'SIDE_SELL', 'price': '10', 'quantity': '30'",
@@ -205,6 +208,7 @@ func TestAnIDWithANumberAndATextIsOneThing(t *testing.T) {
 
 func TestTheImportersListIsNoAccount(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	s := openStore(t, "history")
 	s.send("trade 'tradeId': 1, 'takerAccount': 7, "+someTrade, "balance 'accountText': 'import', 'asset': 'import', 'total': '0'")
 	s.everywhere(replies{"select typeof(max(account)), (select count(*) from asset_entries), (select count(*) from assets_at()) from audit_trail": "BIGINT 0 0"})
@@ -228,6 +232,7 @@ func TestClustersShareTheTypeOfAnID(t *testing.T) {
 
 func TestAllViewsAgreeAboutBusts(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	s := openStore(t, "spot")
 	const trade = someTrade + ", 'takerOrderId': 5, 'takerAccount': 7, 'takerFee': '1.00'"
 	s.send(
@@ -252,6 +257,7 @@ func TestAllViewsAgreeAboutBusts(t *testing.T) {
 
 func TestVolumesAddUp(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	s := openStore(t, "spot")
 	must(s.engine.List(t.Context(), &pb.ListRequest{Listings: []*pb.Listing{{Instrument: "A", Tick: "1", Lot: "4"}}}))
 	s.send(
@@ -272,6 +278,7 @@ func TestVolumesAddUp(t *testing.T) {
 
 func TestOpenOrdersHaveTheirPlaceInTheQueue(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	s := openStore(t, "spot")
 	for id := range 3 {
 		s.send(fmt.Sprintf("order 'orderId': %d, 'side': 'SIDE_BUY', 'price': '10', 'quantity': '5'", id+1))
@@ -282,6 +289,7 @@ func TestOpenOrdersHaveTheirPlaceInTheQueue(t *testing.T) {
 
 func TestOpenOrdersHaveTheLastStatedClientID(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	s := openStore(t, "spot")
 	for id := range 4 {
 		s.send(fmt.Sprintf("order 'orderId': %d, 'clientOrderText': 'first', 'side': 'SIDE_BUY', 'price': '10', 'quantity': '5'", id+1))
@@ -294,6 +302,7 @@ func TestOpenOrdersHaveTheLastStatedClientID(t *testing.T) {
 
 func TestOnlyDataThatIsJSONHasMembers(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	s := openStore(t, "spot")
 	for i, data := range []string{`{"a": {"b": 1.10}}`, `{"a": 1} x`, "plain"} {
 		event := new(pb.Event)

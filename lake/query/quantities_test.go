@@ -90,6 +90,7 @@ func TestDecimalsGrowWithTheValues(t *testing.T) {
 
 func TestAStatementNeedsNoLotForAQuantity(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	e := newOwnEngine(t)
 	buy := func(instrument string, id uint64, quantity string) ch.Trade {
 		trade := statedTrade(instrument, id, "2000.125", quantity)
@@ -136,6 +137,7 @@ func TestJSONInDataIsFound(t *testing.T) {
 
 func TestTheCommonViewUnitesQuantitiesAndVolumes(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	_, _, inLots := tradingCluster(t, "lots", "USD", "0.01", 7)
 	w, _, stated := tradingCluster(t, "stated", "USD", "0.1", 7)
 	trade, fields := statedTrade("A", 4, "0.00005", "0.25"), ch.FieldsOf(map[string]string{"tier": "vip"})

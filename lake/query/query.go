@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/duckdb/duckdb-go/v2"
@@ -86,7 +87,11 @@ func (s *Session) Query(ctx context.Context, query string, args ...any) (*sql.Ro
 			return nil, err
 		}
 		defer end() // duckdb-go collects all rows at once
-		rows, err := s.conn.QueryContext(ctx, query, args...)
+		text, values := query, args
+		if isSelect(query) {
+			text, values = boundOnce(len(args)), append(slices.Clip(args), query)
+		}
+		rows, err := s.conn.QueryContext(ctx, text, values...)
 		return rows, translated(err)
 	})
 }

@@ -61,7 +61,8 @@ func TestASessionCallsTheViewsForConstants(t *testing.T) {
 		t.Fatal(err)
 	}
 	q := openEngine(t, Config{Lake: l})
-	if ran := one[string](t, q, "SELECT current_query() FROM (SELECT count(*) FROM bars('1m'))"); !strings.Contains(ran, constantPrefix+"bars") {
+	ran := must(q.ready(t.Context(), must(q.open(t.Context(), "SELECT count(*) FROM bars('1m')"))))
+	if !strings.Contains(ran, constantPrefix+"bars") {
 		t.Errorf("the period is checked for each trade: DuckDB ran %s", ran)
 	}
 	if _, err := q.Query(t.Context(), "SELECT nothing FROM bars('1m')"); err == nil || strings.Contains(err.Error(), constantPrefix) {
@@ -71,6 +72,7 @@ func TestASessionCallsTheViewsForConstants(t *testing.T) {
 
 func TestRowsAreCountedOnceWhileTheyMove(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	s := laketest.StartShards(t, 1)
 	l, err := warehouse.Open(t.Context(), t.TempDir(), warehouse.Options{})
 	if err != nil {
@@ -106,6 +108,7 @@ func TestRowsAreCountedOnceWhileTheyMove(t *testing.T) {
 // If the lake is rolled back to an older copy or removed, its missing records are read from the shards again.
 func TestALakeThatIsSetBack(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	s, dir := laketest.StartShards(t, 1), t.TempDir()
 	lake, earlier := filepath.Join(dir, "lake"), filepath.Join(dir, "earlier")
 	l, err := warehouse.Open(t.Context(), lake, warehouse.Options{})
@@ -224,6 +227,7 @@ func TestQueriesWhileRowsMove(t *testing.T) {
 // keeps the files that it has begun to read.
 func TestLiveFilesAreCompacted(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	s := laketest.StartShards(t, 1)
 	q := openEngine(t, Config{Client: s.Client})
 	records := laketest.Day(t, 4, 4000)

@@ -3,8 +3,10 @@ package query
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math/big"
+	"slices"
 	"strings"
 	"time"
 	"unsafe"
@@ -67,12 +69,26 @@ var typeNames = map[bindings.Type]string{
 
 // typeOf returns a type, or an error if its values cannot be read.
 func typeOf(l bindings.LogicalType) (*Type, error) {
+	t := anyTypeOf(l)
+	if !t.isKnown() {
+		return nil, errors.New("its type can not be sent: cast it to VARCHAR")
+	}
+	return t, nil
+}
+
+func (t *Type) isKnown() bool {
+	if len(t.Children) > 0 {
+		return !slices.ContainsFunc(t.Children, func(child *Type) bool { return !child.isKnown() })
+	}
+	return t.ID == bindings.TypeDecimal || t.ID == bindings.TypeStruct || typeNames[t.ID] != ""
+}
+
+// anyTypeOf returns a type, of which some parts may have only an ID.
+func anyTypeOf(l bindings.LogicalType) *Type {
 	t := &Type{ID: bindings.GetTypeId(l)}
-	child := func(of bindings.LogicalType) error {
+	child := func(of bindings.LogicalType) {
 		defer bindings.DestroyLogicalType(&of)
-		c, err := typeOf(of)
-		t.Children = append(t.Children, c)
-		return err
+		t.Children = append(t.Children, anyTypeOf(of))
 	}
 	switch t.ID {
 	case bindings.TypeDecimal:
@@ -83,25 +99,17 @@ func typeOf(l bindings.LogicalType) (*Type, error) {
 			t.Names = append(t.Names, bindings.EnumDictionaryValue(l, bindings.IdxT(i)))
 		}
 	case bindings.TypeList:
-		return t, child(bindings.ListTypeChildType(l))
+		child(bindings.ListTypeChildType(l))
 	case bindings.TypeMap:
-		if err := child(bindings.MapTypeKeyType(l)); err != nil {
-			return nil, err
-		}
-		return t, child(bindings.MapTypeValueType(l))
+		child(bindings.MapTypeKeyType(l))
+		child(bindings.MapTypeValueType(l))
 	case bindings.TypeStruct:
 		for i := range bindings.StructTypeChildCount(l) {
 			t.Names = append(t.Names, bindings.StructTypeChildName(l, i))
-			if err := child(bindings.StructTypeChildType(l, i)); err != nil {
-				return nil, err
-			}
-		}
-	default:
-		if typeNames[t.ID] == "" {
-			return nil, fmt.Errorf("its type can not be sent: cast it to VARCHAR")
+			child(bindings.StructTypeChildType(l, i))
 		}
 	}
-	return t, nil
+	return t
 }
 
 // Result is the result of a running statement.

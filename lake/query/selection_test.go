@@ -22,6 +22,7 @@ import (
 // The first twelve days of March 2020 have a file each, and the others share one. A trade's id is its hour in that month, plus 1.
 func TestAQueryOpensOnlyItsFilesOfADirectory(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	w := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20, Currency: currency, MinorUnit: ch.MustDecimal("0.01")}))
 	defer w.Close()
 	must(0, w.ListPairs(t.Context(), ch.Pair{Instrument: "A", Tick: ch.MustDecimal("5")}))

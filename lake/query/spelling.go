@@ -49,21 +49,26 @@ func appendRespelled(b []byte, v *Vector, row int, json jsontext.Value) []byte {
 			return append(AppendText(append(b, '"'), v, row), '"')
 		}
 		return AppendText(b, v, row)
-	case bindings.TypeTimestamp, bindings.TypeTimestampTZ, bindings.TypeTimestampS, bindings.TypeTimestampMS, bindings.TypeTimestampNS:
+	case bindings.TypeDate, bindings.TypeTimestamp, bindings.TypeTimestampTZ, bindings.TypeTimestampS, bindings.TypeTimestampMS, bindings.TypeTimestampNS:
 		return appendJSONTime(b, json)
 	}
 	return append(b, json...)
 }
 
-// appendJSONTime puts a T after the day, and gives minutes to an offset of whole hours.
+// appendJSONTime puts a T after the day, gives minutes to an offset of whole hours, and puts the era last.
 func appendJSONTime(b, json []byte) []byte {
-	day, clock, _ := bytes.Cut(json, []byte(" "))
-	if len(clock) < len(`00:00:00"`) || clock[0] == '(' { // infinity, or (BC)
-		return append(b, json...)
+	day, clock, _ := bytes.Cut(json[:len(json)-len(`"`)], []byte(" "))
+	clock, isBC := bytes.CutPrefix(clock, []byte("(BC)"))
+	clock = bytes.TrimSpace(clock)
+	b = append(b, day...)
+	if len(clock) >= len("00:00:00") {
+		b = append(append(b, 'T'), clock...)
+		if sign := clock[len(clock)-len("+00")]; sign == '+' || sign == '-' {
+			b = append(b, ":00"...)
+		}
 	}
-	b = append(append(append(b, day...), 'T'), clock...)
-	if sign := clock[len(clock)-len(`+00"`)]; sign == '+' || sign == '-' {
-		return append(b[:len(b)-1], `:00"`...)
+	if isBC {
+		b = append(b, " BC"...)
 	}
-	return b
+	return append(b, '"')
 }

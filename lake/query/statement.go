@@ -418,13 +418,18 @@ func (r *Result) run(text string, args []*string) error {
 	if err := r.conn.refuseWriting(r.ctx, text); err != nil {
 		return err
 	}
+	return r.startUnchecked(boundOnce(len(args)), append(slices.Clip(args), &text))
+}
+
+// boundOnce returns the statement that takes the parameters of a SELECT, and then its text.
+func boundOnce(parameters int) string {
 	var outer strings.Builder
 	outer.WriteString("WITH internal_given AS (SELECT 0") // it declares the text's own parameters
-	for i := range args {
+	for i := range parameters {
 		fmt.Fprintf(&outer, ", $%d", i+1)
 	}
-	fmt.Fprintf(&outer, ") FROM query($%d)", len(args)+1)
-	return r.startUnchecked(outer.String(), append(slices.Clip(args), &text))
+	fmt.Fprintf(&outer, ") FROM query($%d)", parameters+1)
+	return outer.String()
 }
 
 // outerLine matches the end of an error that quotes the statement which run puts around a text.

@@ -119,6 +119,7 @@ func checkAccounts(t *testing.T, s *Session, exchange interface {
 // A view accepts a column as its argument, even if the view has a column of the same name.
 func TestViewsOfEachRow(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	shards := laketest.StartShards(t, 1)
 	shards.Store(t, laketest.Day(t, 5, 5_000))
 	s := openEngine(t, Config{Client: shards.Client})
@@ -150,6 +151,7 @@ func TestViewsOfEachRow(t *testing.T) {
 // A view reads the exchange's tables, even if the query defines tables with the same names.
 func TestViewsKeepTheirTables(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	shards := laketest.StartShards(t, 1)
 	shards.Store(t, laketest.Day(t, 5, 3_000))
 	s := openEngine(t, Config{Client: shards.Client})
@@ -187,6 +189,7 @@ func TestChooseViews(t *testing.T) {
 // The views of accounts and positions match the exchange's own state.
 func TestViewsAreTheExchangesOwnState(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	records, exchange := laketest.Exchange(t, 5, 30_000)
 	shards := laketest.StartShards(t, 1)
 	shards.Store(t, records)
@@ -232,6 +235,7 @@ func money(minor int64) string {
 // Asset balances match the exchange's, and their instruments have no positions.
 func TestAssetsAreTheExchangesOwn(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	set, err := order.DefaultSet()
 	if err != nil {
 		t.Fatal(err)
@@ -309,6 +313,7 @@ func TestAssetsAreTheExchangesOwn(t *testing.T) {
 
 func TestBookAndOrders(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	records, _ := laketest.Exchange(t, 6, 20_000)
 	// Before the first settlement orders rest in the books.
 	var before []record.Record

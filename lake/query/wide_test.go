@@ -15,6 +15,7 @@ import (
 // The exchange allows 2^60 minor units.
 func TestAnAmountOfNineteenDigitsFitsItsColumn(t *testing.T) {
 	long.Scenario(t)
+	t.Parallel()
 	shards, records := laketest.StartShards(t, 1), laketest.Day(t, 1, 300)
 	lake := must(warehouse.Open(t.Context(), t.TempDir(), warehouse.Options{}))
 	var updates []*record.AccountUpdate

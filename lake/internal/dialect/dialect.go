@@ -30,6 +30,7 @@ var Converters = map[string]func(string) (string, error){
 	wrapperPrefix + "moment": TimeText, wrapperPrefix + "zone": zoneText, wrapperPrefix + "unit": unitText, wrapperPrefix + "similar": similarPattern,
 	wrapperPrefix + "regexp": regexpText, wrapperPrefix + "type_name": typeName, wrapperPrefix + "capitals": capitals, standInPrefix + "reverse": reversed,
 	wrapperPrefix + "values": objectValues, wrapperPrefix + "rounded_moment": roundedTimeText,
+	wrapperPrefix + "rounded": func(text string) (string, error) { return Rounded(text), nil },
 }
 
 // StartFunction is the wrapper of integers that refuses a negative one as the start of a substring.
@@ -67,6 +68,7 @@ func (s *statement) rewriteAt(i int) {
 		s.unicodeEscapes(i)
 		s.hexBytes(i)
 		s.timeLiteral(i, TimeText)
+		s.passedTime(i)
 		s.roundLiteral(i)
 		s.literalWithPrecision(i)
 	case t.Kind == sqltext.Number:
@@ -76,6 +78,7 @@ func (s *statement) rewriteAt(i int) {
 	case t.Kind == sqltext.Symbol:
 		s.rewriteSymbol(i)
 	case s.at(i - 1).Is("."):
+		s.otherMean(i)
 	case t.Is("as"):
 		s.cast(i)
 	case s.at(i - 1).Is("as"):
@@ -186,6 +189,8 @@ func (s *statement) rewriteCall(i int) {
 	case "generate_series":
 		s.seriesOfDates(i)
 		s.series(i)
+	case "list_avg":
+		s.otherMean(i)
 	case "round":
 		s.round(i)
 	case "corr", "regr_slope":

@@ -11,7 +11,8 @@ func TestOnlyProvenCallsKeepDuckDBsFunctions(t *testing.T) {
 	for call, isDirect := range map[string]bool{
 		`regexp_replace(x, '-USD$', '')`: true, `regexp_replace(x, '\W+', '_', 'g')`: true, `regexp_replace(x, '^\s+|\s+$', '', 'g')`: true,
 		`regexp_replace(x, '^(\w+)-(USDT|USD)', '\2/\1', 'i')`: true, `regexp_replace(x, '\.?0*$', '')`: true, `regexp_split_to_table(x, ',\s*')`: true,
-		`regexp_replace(x, 'USD|USDT', '')`: false, `regexp_replace(x, 'k|\x{212A}a', '', 'i')`: false, `regexp_replace(x, 'a*', '', 'g')`: false,
+		`regexp_replace(x, 'USD|USDT', '')`: true, `regexp_split_to_array(x, '[^a]+')`: true, `regexp_replace(x, '(a+)+', '\1')`: false,
+		`regexp_replace(x, 'a?(ab)?', '')`: false, `regexp_replace(x, 'k|\x{212A}a?', '', 'i')`: false, `regexp_replace(x, 'a*', '', 'g')`: false,
 		`regexp_replace(x, '(a)', '\2')`: false, `regexp_replace(x, 'a', '\&')`: false, `regexp_replace(x, 'a', '\')`: false, `regexp_replace(x, 'a', y)`: false,
 		`regexp_replace(x, '^a', '', 'n')`: false, `regexp_replace(x, '(', '')`: false, `regexp_split_to_array(x, '^a')`: false, `regexp_split_to_array(x, 'a?')`: false,
 	} {
@@ -50,7 +51,7 @@ func TestProvenPatternsReplaceAlike(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		first := regexp.MustCompile(pattern)
+		first := regexp.MustCompile(longest.first.String())
 		for _, text := range texts {
 			if want, _ := longest.Replace(text, "<>"); first.ReplaceAllString(text, "<>") != want {
 				t.Fatalf("%s makes %s of %s only as the longest match", pattern, want, text)

@@ -15,6 +15,7 @@ type facts struct {
 	lists        int // how many tokens may make one
 	hasBytes     bool
 	hasOuterJoin bool
+	comparesTime bool
 	reals        int             // how many casts and parameters have that type
 	addsRows     bool            // that are no table's, and so may have a null in any column
 	passesFloats bool            // a subquery may have a column that is a float in PostgreSQL
@@ -33,6 +34,7 @@ func (s *statement) findFacts(types []string) facts {
 		f.hasBytes = f.hasBytes || slices.Contains([]string{"data", "bytea", "blob", "convert_to", "sha256"}, name) || f.typeOf(t) == "BLOB"
 		f.hasOuterJoin = f.hasOuterJoin || t.Is("join") && s.is(i-1, "left", "right", "full", "outer", "positional")
 		f.addsRows = f.addsRows || s.is(i, "rollup", "cube", "sets", "union", "values", "unnest", "pivot", "unpivot", "read_parquet")
+		f.comparesTime = f.comparesTime || s.asksAboutTime(i)
 		isCast := s.is(i+1, "::", "as")
 		if s.is(i, "real", "float4") || f.typeOf(t) == "FLOAT" && !isCast {
 			f.reals++

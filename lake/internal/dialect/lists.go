@@ -86,7 +86,7 @@ func (s *statement) castToList(i int) {
 		s.refuse(errReal)
 	}
 	if s.is(i+1, "time", "timestamp", "timestamptz", "interval") {
-		s.roundElements(i - 1)
+		s.roundList(i)
 	}
 	if text, _ := PlainText(s.at(i - 1)); shapedArray.MatchString(text) {
 		s.refuse(errDimensions)

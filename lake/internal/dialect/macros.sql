@@ -6,6 +6,9 @@ CREATE OR REPLACE TEMP MACRO internal_as_bound(x, other) AS replace_type(x, NULL
 CREATE OR REPLACE TEMP MACRO internal_as_time(x) AS CASE WHEN typeof(x) = 'VARCHAR' THEN cast_to_type(internal_as_moment(CAST(x AS VARCHAR)), coalesce(x, '')) ELSE x END;
 CREATE OR REPLACE TEMP MACRO internal_as_rounded_time(x) AS
   CASE WHEN typeof(x) = 'VARCHAR' THEN cast_to_type(internal_as_rounded_moment(CAST(x AS VARCHAR)), coalesce(x, '')) ELSE x END;
+CREATE OR REPLACE TEMP MACRO internal_as_rounded_list(x) AS CASE typeof(x)
+  WHEN 'VARCHAR' THEN cast_to_type(internal_as_rounded(CAST(x AS VARCHAR)), coalesce(x, ''))
+  WHEN 'VARCHAR[]' THEN cast_to_type([internal_as_rounded_moment(#text) FOR #text IN TRY_CAST(x AS VARCHAR[])], coalesce(x, x)) ELSE x END;
 CREATE OR REPLACE TEMP MACRO internal_for_date_part(part, x, unit) AS date_part('microseconds', x) * unit,
   (part, x) AS CASE WHEN regexp_full_match(part, '(?i)s(ec(ond)?s?)?') THEN date_part('microseconds', x) / 1000000
   WHEN regexp_full_match(part, '(?i)(m|milli)s(ec(ond)?s?)?') THEN date_part('microseconds', x) / 1000 ELSE date_part(part, x) END;
@@ -21,6 +24,8 @@ CREATE OR REPLACE TEMP MACRO internal_as_packed(x) AS internal_packed(TRY_CAST(x
 -- Asking whether x is null keeps DuckDB's average in the plan, which refuses a sum that is too large.
 CREATE OR REPLACE TEMP MACRO internal_as_mean(x, total, terms) AS
   CASE WHEN typeof(x) = 'INTERVAL' AND x IS NOT NULL THEN cast_to_type(internal_unpacked(total) / nullif(terms, 0), x) ELSE x END;
+CREATE OR REPLACE TEMP MACRO internal_as_no_interval(x) AS CASE WHEN typeof(x) = 'INTERVAL'
+  THEN error('intervals are averaged beside PIVOT, by list_avg, or as x.avg()' || chr(10) || 'Write avg(x) in a plain query, or avg(epoch(x)) for seconds.') ELSE x END;
 
 CREATE OR REPLACE TEMP MACRO internal_as_double(x) AS CAST(x AS DOUBLE);
 CREATE OR REPLACE TEMP MACRO internal_as_number(x) AS nullif(x, 'NaN'::DOUBLE);
@@ -36,6 +41,8 @@ CREATE OR REPLACE TEMP MACRO internal_for_regexp_split_to_table(string, pattern,
 CREATE OR REPLACE TEMP MACRO internal_as_json(x) AS internal_json(x);
 CREATE OR REPLACE TEMP MACRO internal_as_json_value(x) AS CASE WHEN contains(typeof(x), 'TUPLE(')
   THEN error('a row without names is made JSON' || chr(10) || 'Write json_object(''f1'', a, ''f2'', b), or json_array(a, b).')
+  WHEN regexp_matches(typeof(x), '\[\d+\]|UNION\(|VARIANT')
+  THEN error('a fixed array, a union or a variant is made JSON' || chr(10) || 'Cast it to a list or a plain type first, as in x::timestamp[].')
   ELSE CAST(internal_respelled(x, to_json(x)) AS JSON) END;
 CREATE OR REPLACE TEMP MACRO internal_for_to_json(x) AS internal_as_json_value(x);
 CREATE OR REPLACE TEMP MACRO internal_for_row_to_json(x) AS internal_as_json_value(x);

@@ -5,6 +5,7 @@ package dialect
 // plan. It repeats arguments, so it runs before the rules.
 
 import (
+	"regexp"
 	"strings"
 
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
@@ -13,18 +14,26 @@ import (
 func withExactMeans(tokens []sqltext.Token, types []string) ([]sqltext.Token, error) {
 	s, all := newStatement(tokens), span{0, len(tokens) - 1}
 	s.types = types
-	takesOneAggregate := s.hasWord(all, "pivot")
-	if !s.hasWord(all, "avg") || takesOneAggregate || !s.has(all, s.mayMakeInterval) {
+	if !s.hasWord(all, meanNames...) || !s.has(all, s.mayMakeInterval) {
 		return tokens, nil
+	}
+	if s.hasWord(all, "pivot", "pivot_wider") {
+		return s.apply((*statement).guardMean)
 	}
 	text := s.withMeans(all, 0)
 	return sqltext.Tokens(text), s.err
 }
 
+var meanNames = []string{"avg", "mean"}
+
+// intervalMaker matches DuckDB's functions that make an interval without saying so.
+var intervalMaker = regexp.MustCompile(`^(age|subtract|read_parquet|to_(micro|milli)?seconds|to_(minutes|hours|days|weeks|months|quarters|years|decades|centuries|millennia))$`)
+
 func (s *statement) mayMakeInterval(i int) bool {
 	isDifference := s.is(i, "-") && s.endsValue(i-1)
-	isNamed := s.is(i, "age") || strings.Contains(s.at(i).Name(), "interval")
-	return isDifference || isNamed || strings.HasPrefix(s.typeOf(s.at(i)), "INTERVAL")
+	isMaker := s.isCall(i) && intervalMaker.MatchString(s.word(i))
+	isNamed := strings.Contains(s.at(i).Name(), "interval")
+	return isDifference || isMaker || isNamed || strings.HasPrefix(s.typeOf(s.at(i)), "INTERVAL")
 }
 
 // meansDepthMax bounds averages within others.
@@ -49,18 +58,44 @@ func (s *statement) withMeans(p span, depth int) string {
 }
 
 func (s *statement) isMean(i int) bool {
-	isCall := s.is(i, "avg") && s.isCall(i) && !s.is(i-1, ".", "as") && !s.isAliasList(i+1)
-	return isCall && !s.hasWord(s.inside(i+1), "columns")
+	return s.is(i, meanNames...) && s.isCall(i) && !s.is(i-1, ".", "as") && !s.isAliasList(i+1)
 }
 
-func (s *statement) mean(call, last, depth int) string {
-	value, quantifier := s.split(s.inside(call+1), "order")[0], ""
+// averaged returns the argument of an average, and the DISTINCT or ALL before it.
+func (s *statement) averaged(call int) (value span, quantifier string) {
+	value = s.split(s.inside(call+1), "order")[0]
 	if s.is(value.first, "distinct", "all") {
 		value.first, quantifier = value.first+1, s.word(value.first)+" "
 	}
+	return value, quantifier
+}
+
+// guardMean refuses an average of intervals in a statement with PIVOT, which takes only one aggregate in its place.
+func (s *statement) guardMean(i int) {
+	if s.isMean(i) {
+		value, _ := s.averaged(i)
+		s.wrap(value, "no_interval")
+	}
+}
+
+// otherMean refuses an average of intervals in the forms that only DuckDB has: x.avg() and list_avg(x).
+func (s *statement) otherMean(call int) {
+	isMean := s.isCall(call) && s.is(call, "avg", "mean", "list_avg")
+	if !isMean || !s.has(span{0, len(s.tokens) - 1}, s.mayMakeInterval) {
+		return
+	}
+	value := span{call, s.aggregateEnd(call)}
+	if s.is(call-1, ".") {
+		value.first = s.valueBefore(call - 1).first
+	}
+	s.wrap(value, "no_interval")
+}
+
+func (s *statement) mean(call, last, depth int) string {
+	value, quantifier := s.averaged(call)
 	x, rows := s.withMeans(value, depth), s.withMeans(span{s.ends[call+1] + 1, last}, depth)
 	of := func(aggregate, argument string) string { return aggregate + "(" + quantifier + argument + ")" + rows }
-	text := " " + wrapperPrefix + "mean(" + of("avg", x) + ", " + of("sum", wrapperPrefix+"packed("+x+")") + ", " + of("count", x) + ")"
+	text := " " + wrapperPrefix + "mean(" + of(s.word(call), x) + ", " + of("sum", wrapperPrefix+"packed("+x+")") + ", " + of("count", x) + ")"
 	s.spend(len(text))
 	return text
 }

@@ -89,18 +89,26 @@ func (s *statement) roundLiteral(i int) {
 	}
 }
 
-// roundElements rounds the texts of a list that is cast to times, if it ends at a token.
-func (s *statement) roundElements(last int) {
-	if !s.is(last, "]") {
-		return
+// roundList rounds the texts of a list that is cast to times, whose :: or AS is at i. Package query rounds a constant.
+func (s *statement) roundList(i int) {
+	list := span{s.parents[i] + 1, i - 1}
+	if s.is(i, "::") {
+		list = s.valueBefore(i)
 	}
-	open := s.valueBefore(last + 1).first
+	open := list.first
 	if s.is(open, "array") {
 		open++
 	}
-	if !s.is(open, "[") || s.ends[open] != last || s.meetsEventTime(s.withCasts(span{open, last})) {
-		return
+	switch {
+	case s.isConstant(list), s.is(list.first, "null"), s.meetsEventTime(s.withCasts(list)):
+	case s.is(open, "[") && s.ends[open] == list.last && !s.hasWord(list, "for"):
+		s.roundElements(open)
+	default:
+		s.wrap(list, "rounded_list")
 	}
+}
+
+func (s *statement) roundElements(open int) {
 	for _, element := range s.split(s.inside(open), ",") {
 		switch {
 		case element.len() == 0:
@@ -116,17 +124,70 @@ func (s *statement) roundElements(last int) {
 
 func roundedTimeText(text string) (string, error) { return TimeText(Rounded(text)) }
 
-// EventTimes returns the function that says whether a literal or a parameter of a statement is compared with the times of events.
-func EventTimes(tokens []sqltext.Token) func(at int) bool {
+// Fate says what becomes of a time's digits beyond microseconds.
+type Fate uint8
+
+// The fates. That of a time is unclear if it is passed on by a name, in a statement that asks about the times of events.
+const (
+	IsRounded Fate = iota
+	IsCut
+	IsUnclear
+)
+
+const errUnclearTime = RefusalError("a time with more than six decimals may be compared with an event's, whose further ones are cut off\n" +
+	"Write six decimals, or compare it with the column itself, as in time = ANY($1).")
+
+var finerClock = regexp.MustCompile(`\d:\d\d?\.\d{6}0*[1-9]`)
+
+// Check refuses a text with a time whose last digits have no clear fate.
+func Check(text string, fate func() Fate) error {
+	if finerClock.MatchString(text) && fate() == IsUnclear {
+		return errUnclearTime
+	}
+	return nil
+}
+
+func (s *statement) passedTime(i int) {
+	s.refuse(Check(s.at(i).Text, func() Fate { return s.fateAt(i) }))
+}
+
+// Fates returns the function that gives the fate of a statement's literal or parameter.
+func Fates(tokens []sqltext.Token) func(at int) Fate {
 	studied := sync.OnceValue(func() *statement {
 		s := newStatement(tokens)
 		s.facts = s.findFacts(nil)
 		return s
 	})
-	return func(at int) bool {
-		s := studied()
-		return s.meetsEventTime(s.withCasts(span{at, at}))
+	return func(at int) Fate { return studied().fateAt(at) }
+}
+
+func (s *statement) fateAt(i int) Fate {
+	value := s.withCasts(span{i, i})
+	isCompared := s.is(value.first-1, comparisonOperators...) || s.is(value.last+1, comparisonOperators...)
+	switch {
+	case s.meetsEventTime(value):
+		return IsCut
+	case s.comparesTime && s.isPassedOn(i) && !isCompared:
+		return IsUnclear
 	}
+	return IsRounded
+}
+
+// asksAboutTime reports whether a token is a column named time that is compared, or a function that takes an event's time.
+func (s *statement) asksAboutTime(i int) bool {
+	if s.isCall(i) {
+		return strings.HasSuffix(s.word(i), "_at")
+	}
+	if s.at(i).Name() != "time" || s.at(i+1).Kind == sqltext.String {
+		return false
+	}
+	before := i - 1
+	for s.is(before, ".") {
+		before -= 2
+	}
+	isLeft := s.is(i+1, comparisonOperators...) || s.is(i+1, "in", "not", "between")
+	isRight := s.is(before, comparisonOperators...) || s.is(before, "between", "and")
+	return !s.is(before, "::", "as") && (isLeft || isRight || s.isIn(i, "using"))
 }
 
 // withCasts extends a value by the casts, brackets and lists around it.
@@ -147,6 +208,8 @@ func (s *statement) withCasts(value span) span {
 			value = span{s.parents[value.first], s.ends[s.parents[value.first]]}
 		case s.is(before, "(") && s.is(after, ")") && s.is(before-1, "any", "some", "all"):
 			value = span{before - 1, after}
+		case s.is(before, "(") && s.is(after, ")") && s.is(before-1, "unnest") && s.is(before-2, "select") && s.is(after+1, ")"):
+			value = span{before - 2, after}
 		case s.is(before, "(") && s.is(before-1, "cast", "try_cast") && s.ends[before] > 0:
 			value = span{before - 1, s.ends[before]}
 		case s.is(before, "(") && s.is(after, ")") && !s.endsValue(before-1) && !s.is(before-1, "in"):

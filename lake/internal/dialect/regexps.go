@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"unicode/utf8"
 )
 
@@ -44,8 +45,6 @@ var classes = map[string]string{
 }
 
 var (
-	// regexpPart matches a choice of words, an escape, a bracket, the beginning of a group with options, or a quantifier.
-	regexpPart = regexp.MustCompile(`(?s)\((?:\?:)?[\pL\d_-]*(?:\|[\pL\d_-]*)+\)|\\[pPx]\{\w+\}|\\.|\[\^?\]?(?:\[:\w+:\]|\\.|[^\]])*\]|\(\?|(?:[*+?]|\{\d+,\d*\})\??|\|`)
 	// bracketPart matches an escape or a class within a bracket.
 	bracketPart = regexp.MustCompile(`(?s)\\.|\[:\w+:\]`)
 	// leadingFlags matches the flags that a pattern gives itself.
@@ -56,18 +55,26 @@ const (
 	errWordEdge = RefusalError(`a regular expression takes no \b, \y, \m or their kin` + "\n" + `Write (^|\W) before a word, and (\W|$) after it.`)
 	errNegated  = RefusalError(`a regular expression takes no \W or \S within brackets` + "\n" + `Write alternatives such as (\W|_), or . for any character.`)
 	errFlags    = RefusalError("a regular expression takes only the flags c, g, i, m, n and s\nWrite replace(x, a, b) for a plain text.")
-	errLazy     = RefusalError("a regular expression has both lazy and greedy parts, so the end of its match is unclear\n" +
+	errLazy     = RefusalError("a regular expression has a lazy part beside greedy or overlapping ones, so the end of its match is unclear\n" +
 		"End it with $, or write a class such as [^,]* in place of .*?.")
+	errGroup = RefusalError("a group of a regular expression repeats, or follows or has parts that overlap, so its text is unclear\n" +
+		`Put the quantifier inside the group, as in ((?:a|b)+), or write parts that exclude each other, as in (\d+(?:\.\d+)?).`)
+	errCharacter  = RefusalError(`a regular expression takes no [.x.], [=x=], or \x with more than two digits` + "\nWrite the character itself.")
+	errDeep       = RefusalError("a regular expression has too many brackets within each other\nWrite fewer.")
 	errWholeMatch = RefusalError(`a replacement takes no \0` + "\n" + `Write \& for the whole match.`)
 )
 
 // translation is a regular expression for RE2.
 type translation struct {
-	text                 string
+	flags                string // as RE2 writes them
+	whole                part
 	isGlobal, heedsLines bool
-	hasLazy, hasGreedy   bool
 	err                  error
 }
+
+func (t *translation) text() string { return t.flags + t.whole.text }
+
+func (t *translation) hasLazy() bool { return t.whole.has&shortest != 0 }
 
 func translate(pattern, flags string) translation {
 	if m := leadingFlags.FindStringSubmatch(pattern); m != nil {
@@ -92,40 +99,29 @@ func translate(pattern, flags string) translation {
 		}
 	}
 	t.heedsLines = lineFlag == "m"
-	text := regexpPart.ReplaceAllStringFunc(pattern, t.part)
-	t.text = "(?" + caseFlag + lineFlag + ")" + text
+	t.flags = "(?" + caseFlag + lineFlag + ")"
+	t.whole = (&partReader{translation: &t, tokens: regexpToken.FindAllString(pattern, -1)}).choice(0)
 	return t
 }
 
-func (t *translation) part(part string) string {
-	switch {
-	case part == "(?":
-	case part[0] == '(':
-		t.hasGreedy = true
-		return longestFirst(part)
-	case part[0] == '[':
-		return t.bracket(part)
-	case part == `\w`, part == `\s`:
-		return "[" + classes[part] + "]"
-	case part == `\W`, part == `\S`:
-		return "[^" + classes[strings.ToLower(part)] + "]"
-	case slices.Contains([]string{`\b`, `\B`, `\y`, `\Y`, `\m`, `\M`}, part):
-		t.err = errWordEdge
-	case part[0] == '\\':
-	case len(part) > 1 && strings.HasSuffix(part, "?"):
-		t.hasLazy = true
-	default:
-		t.hasGreedy = true
-	}
-	return part
-}
+var otherCharacter = regexp.MustCompile(`^\\x[[:xdigit:]]{3}|^\[.*(\[\..+\.\]|\[=.+=\]|\\x[[:xdigit:]]{3})`)
 
-// longestFirst sorts a choice of words. PostgreSQL gives a group the longest one that fits, and RE2 the first.
-func longestFirst(choice string) string {
-	inside := strings.TrimLeft(choice, "(?:")
-	words := strings.Split(strings.TrimSuffix(inside, ")"), "|")
-	slices.SortStableFunc(words, func(a, b string) int { return len(b) - len(a) })
-	return strings.TrimSuffix(choice, inside) + strings.Join(words, "|") + ")"
+// letter translates a token that matches one character.
+func (t *translation) letter(token string) string {
+	switch {
+	case len(token) == 1:
+	case otherCharacter.MatchString(token):
+		t.err = errCharacter
+	case token[0] == '[':
+		return t.bracket(token)
+	case token == `\w`, token == `\s`:
+		return "[" + classes[token] + "]"
+	case token == `\W`, token == `\S`:
+		return "[^" + classes[strings.ToLower(token)] + "]"
+	case slices.Contains([]string{`\b`, `\B`, `\y`, `\Y`, `\m`, `\M`}, token):
+		t.err = errWordEdge
+	}
+	return token
 }
 
 func (t *translation) bracket(bracket string) string {
@@ -155,7 +151,7 @@ func withPlainDash(members string) string {
 // regexpText returns the pattern with which DuckDB finds the texts that PostgreSQL finds with the given one.
 func regexpText(pattern string) (string, error) {
 	t := translate(pattern, "")
-	return t.text, t.err
+	return t.text(), t.err
 }
 
 // Regexp replaces and splits as PostgreSQL does.
@@ -164,43 +160,33 @@ type Regexp struct {
 	// later searches the rest of a text. It first takes the character before that rest, so that ^ does not match there.
 	later    *regexp.Regexp
 	isGlobal bool
-	reversed *Regexp // see withChoicesReversed; may be nil
+	unclear  func() groupSet // see prover.unclearGroups
 }
 
 // CompileRegexp takes a pattern and its flags as PostgreSQL does.
 func CompileRegexp(pattern, flags string) (*Regexp, error) {
 	t := translate(pattern, flags)
-	hasOpenEnd := !strings.HasSuffix(pattern, "$") || strings.HasSuffix(pattern, `\$`)
-	if t.hasLazy && t.hasGreedy && hasOpenEnd {
-		return nil, errLazy
-	}
 	if t.err != nil {
 		return nil, t.err
 	}
-	r, err := t.compile()
+	first, err := regexp.Compile(t.text())
 	if err != nil {
 		return nil, err
 	}
-	if t.text = withChoicesReversed(t.text); t.text != "" {
-		r.reversed, err = t.compile()
-	}
-	return r, err
-}
-
-func (t *translation) compile() (*Regexp, error) {
-	first, err := regexp.Compile(t.text)
+	later, err := regexp.Compile("(?s:.)(" + t.text() + ")")
 	if err != nil {
 		return nil, err
 	}
-	later, err := regexp.Compile("(?s:.)(" + t.text + ")")
-	if err != nil {
-		return nil, err
-	}
-	if !t.hasLazy {
+	proofs, hasOneEnd := prover{t.flags, new(int)}, t.whole.endsWithText() && !t.heedsLines
+	switch {
+	case !t.hasLazy():
 		first.Longest()
 		later.Longest()
+	case !hasOneEnd && !proofs.triesPreferredFirst(t.whole):
+		return nil, errLazy
 	}
-	return &Regexp{first: first, later: later, isGlobal: t.isGlobal}, nil
+	unclear := sync.OnceValue(func() groupSet { return proofs.unclearGroups(t.whole) })
+	return &Regexp{first: first, later: later, isGlobal: t.isGlobal, unclear: unclear}, nil
 }
 
 // matches yields the offsets of each match and of its groups. Unlike Go's own, an empty match may follow another match.
@@ -230,24 +216,12 @@ func (r *Regexp) matchAfter(text string, begin, end int) []int {
 
 // Replace is regexp_replace.
 func (r *Regexp) Replace(text, replacement string) (string, error) {
-	result, err := r.replace(text, replacement)
-	if err != nil || r.reversed == nil || !groupReference.MatchString(replacement) {
-		return result, err
-	}
-	other, err := r.reversed.replace(text, replacement)
-	if err != nil || other != result {
-		return "", errChoice
-	}
-	return result, nil
-}
-
-func (r *Regexp) replace(text, replacement string) (string, error) {
 	var b strings.Builder
 	done := 0
 	for m := range r.matches(text) {
 		b.WriteString(text[done:m[0]])
 		done = m[1]
-		if err := expand(&b, replacement, text, m); err != nil {
+		if err := r.expand(&b, replacement, text, m); err != nil {
 			return "", err
 		}
 		if !r.isGlobal {
@@ -258,7 +232,7 @@ func (r *Regexp) replace(text, replacement string) (string, error) {
 }
 
 // expand writes the replacement of one match.
-func expand(b *strings.Builder, replacement, text string, offsets []int) error {
+func (r *Regexp) expand(b *strings.Builder, replacement, text string, offsets []int) error {
 	for {
 		plain, rest, _ := strings.Cut(replacement, `\`)
 		if b.Len() > textBytesMax {
@@ -277,6 +251,8 @@ func expand(b *strings.Builder, replacement, text string, offsets []int) error {
 			b.WriteByte('\\')
 		case group < 0:
 			b.WriteString(`\` + rest[:1])
+		case group > 0 && r.unclear()&groupOf(group) != 0:
+			return errGroup
 		case 2*group < len(offsets) && offsets[2*group] >= 0:
 			b.WriteString(text[offsets[2*group]:offsets[2*group+1]])
 		}

@@ -114,6 +114,10 @@ avg(timestamptz '2026-12-14 10:30Z' + n * n * interval '1 us' - timestamptz '202
 x::timestamp(0), cast(x as timestamp(3)), '1990-01-01 00:00:00.5'::timestamp(0) from (values (timestamp '1990-01-01 00:00:00.5'), ('1990-01-01 00:00:00.500001'), ('1999-12-31 23:59:59.9995'), ('1960-01-01 00:00:00.500001'), ('2000-01-01 00:00:00.5'), ('infinity'), (null)) v(x)
 age(x, '2020-01-31'), age(x) is null from (values (timestamp '2021-03-01'), (null)) v(x)
 regexp_replace('a-b', '(^|\W)b', '\1c'), regexp_replace('abc', '(\w\w|\w)(.*)', '\1,\2'), regexp_replace('12ab', '(\d+|[a-z]+)(.*)', '\2\1'), regexp_replace('abc', '(\w|\w\w)', '-')
+regexp_replace('abcd', '(a|a.)(c|bcd)(d*)', '\1,\2,\3'), regexp_replace('abc', '(\w|\w\w)(.*)', '\1,\2'), regexp_replace('aab', '(a+)+(b)', '\2'), regexp_replace('1.5x', '(\d+|\d+\.\d+)(.*)', '\1,\2')
+to_json(date '0001-01-01' - 400), to_json(timestamp '0001-01-01 10:30:00.5' - interval '2 years'), to_json(array[timestamptz '0001-01-01 10:30Z' - interval '2 years']), to_json(date '2026-12-14'), to_json(date 'infinity')
+to_json(timetz '10:30:00+02'), to_json(timetz '10:30:00.5-05:30'), to_json(time '10:30')
+x::timestamp[], cast(x as timestamptz[]), string_to_array(y, ',')::time[], (array[y] || array[y])::interval[], array[y]::time[]::time[], null::time[] from (values (array['2026-12-14 10:30:05.1234567'], '10:30:59.9999996'), (null, null)) v(x, y)
 -- ambiguous
 'abc' similar to 'a.c' -- regexp_full_match
 timestamptz '2026-07-14 10:30Z' at time zone 'CET' -- Europe/Brussels
@@ -197,8 +201,13 @@ extract(year from (j->>'t')::date) from (values ('{"t": "infinity"}'::json)) v(j
 0.1 = any('{0.1}'::real[]) -- float8
 ('{{a,b},{c,d}}'::text[])[1] -- list of lists
 ('[0:1]={5,6}'::int[])[1] -- begins at 1
-regexp_replace('abcd', '(a|a.)(c|bcd)(d*)', '\1,\2,\3') -- exclude each other
-regexp_replace('abc', '(\w|\w\w)(.*)', '\1,\2') -- exclude each other
+regexp_replace('aaa', '(a+)+', '[\1]') -- inside the group
+regexp_replace('ab', '(?:(a)|b)+', '[\1]') -- inside the group
+regexp_replace('abc', '(a?(ab)?)(.*)', '\1,\3') -- exclude each other
+regexp_replace('abc', 'a?(?:ab)?(.*)', '\1') -- exclude each other
+regexp_replace('abcb', 'a??(?:abc)??b', '-') -- End it with $
+'a' ~ '[[.a.]]' -- character itself
+'AB' ~ '\x41B' -- character itself
 age(timestamp 'infinity', timestamp '2020-01-01') -- isfinite
 age(x) is null from (values (timestamptz 'infinity')) v(x) -- isfinite
 timestamp(0) '1990-01-01 00:00:00.5' -- ::timestamp(0)
