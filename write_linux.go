@@ -65,17 +65,17 @@ func (list entryList) stage(encoder *writer.Encoder) error {
 	for i, entry := range list {
 		switch v := entry.(type) {
 		case Trade:
-			e.Trade((*writer.Trade[Decimal])(&v), record.TypeTradeExecuted)
+			e.Trade((*writer.Trade[Decimal])(&v))
 		case *Trade:
-			e.Trade((*writer.Trade[Decimal])(v), record.TypeTradeExecuted)
+			e.Trade((*writer.Trade[Decimal])(v))
 		case Order:
-			e.Order((*writer.Order[Decimal])(&v), record.TypeOrderInsert)
+			e.Order((*writer.Order[Decimal])(&v))
 		case *Order:
-			e.Order((*writer.Order[Decimal])(v), record.TypeOrderInsert)
+			e.Order((*writer.Order[Decimal])(v))
 		case Triggered:
-			e.Order((*writer.Order[Decimal])(&v), record.TypeOrderTriggered)
+			e.Trigger((*writer.Order[Decimal])(&v))
 		case *Triggered:
-			e.Order((*writer.Order[Decimal])(v), record.TypeOrderTriggered)
+			e.Trigger((*writer.Order[Decimal])(v))
 		case Rejection:
 			e.Rejection((*writer.Rejection[Decimal])(&v))
 		case *Rejection:
@@ -105,9 +105,9 @@ func (list entryList) stage(encoder *writer.Encoder) error {
 		case *Account:
 			e.Account((*writer.Account)(v))
 		case Bust:
-			e.Trade((*writer.Trade[Decimal])(&v), record.TypeTradeBusted)
+			e.Bust((*writer.Trade[Decimal])(&v))
 		case *Bust:
-			e.Trade((*writer.Trade[Decimal])(v), record.TypeTradeBusted)
+			e.Bust((*writer.Trade[Decimal])(v))
 		case Deposit:
 			e.Transfer((*writer.Transfer[Decimal])(&v), record.AssetDeposit)
 		case *Deposit:

@@ -18,6 +18,15 @@ func (c *converter) number(n record.Number) string {
 	return c.decimal(n.Units, n.Decimals)
 }
 
+func (c *converter) setNumbers(t *feedpb.Trade, n *record.TradeNumbers) {
+	t.Price, t.Volume = c.number(n.Price), n.Volume()
+	if n.Unit != 0 {
+		t.Quantity = c.quantity(t.Volume, c.terms.Lot)
+	} else {
+		t.Quantity = c.number(n.Quantity)
+	}
+}
+
 // size returns one of an event's quantities as the feed has it.
 func (c *converter) size(b *record.DecimalOrder, n record.Number) (quantity string, volume int64) {
 	volume, _ = b.Volume(n)
@@ -35,14 +44,14 @@ func (c *converter) decimalOrder(e *feedpb.Event, b *record.DecimalOrder) {
 	clientText := cmp.Or(c.said(record.TopicClientOrderText), encodedText(b.ClientOrderID))
 	e.AsSent = b.InLots == 0
 	switch b.Type {
-	case record.TypeDecimalAmend:
+	case record.TypeDecimalAmend, record.TypeEngineAmend:
 		a := &feedpb.Amend{
 			OrderId: b.OrderID, OrderText: orderText, ClientOrderId: b.ClientOrderID, ClientOrderText: clientText, Account: b.Account, AccountText: accountText,
 			Side: side, Offset: offset, Price: price, Quantity: quantity, Volume: volume, OldPrice: c.number(n.OldPrice), KeptPriority: b.KeptPriority != 0,
 		}
 		a.OldQuantity, a.OldVolume = c.size(b, n.OldQuantity)
 		e.Body = &feedpb.Event_Amend{Amend: a}
-	case record.TypeDecimalCancel:
+	case record.TypeDecimalCancel, record.TypeEngineCancel:
 		e.Body = &feedpb.Event_Cancel{Cancel: &feedpb.Cancel{
 			OrderId: b.OrderID, OrderText: orderText, ClientOrderId: b.ClientOrderID, ClientOrderText: clientText, Account: b.Account, AccountText: accountText,
 			Side: side, Offset: offset, Price: price, Quantity: quantity, Volume: volume, Reason: feedpb.CancelReason(b.Reason),
@@ -61,7 +70,7 @@ func (c *converter) decimalOrder(e *feedpb.Event, b *record.DecimalOrder) {
 			Trigger: feedpb.Trigger(b.Trigger), TriggerPrice: c.number(n.TriggerPrice), ValidUntil: b.ValidUntil,
 		}
 		o.DisplayQuantity, o.Display = c.size(b, n.Display)
-		if b.Type == record.TypeDecimalTrigger {
+		if b.Type == record.TypeDecimalTrigger || b.Type == record.TypeEngineTrigger {
 			e.Body = &feedpb.Event_Trigger{Trigger: o}
 		} else {
 			e.Body = &feedpb.Event_Order{Order: o}

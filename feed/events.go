@@ -139,11 +139,12 @@ func (c *converter) event(rs []*record.Record, m measures, shown parts) (*feedpb
 	e := c.slabs.events.New()
 	e.Type, e.GlobalSeq, e.Time, e.Seq, e.Instrument = typeOf(r), r.GlobalSeq, r.Time, r.Seq, m.instrument
 	switch r.Type {
-	case record.TypeTradeExecuted, record.TypeDecimalTrade:
+	case record.TypeTradeExecuted, record.TypeDecimalTrade, record.TypeEngineTrade:
 		e.Body = c.slabs.tradeBodies.Put(feedpb.Event_Trade{Trade: c.trade(e, r, shown)})
-	case record.TypeTradeBusted, record.TypeDecimalBust:
+	case record.TypeTradeBusted, record.TypeDecimalBust, record.TypeEngineBust:
 		e.Body = &feedpb.Event_Bust{Bust: c.trade(e, r, shown)}
-	case record.TypeDecimalOrder, record.TypeDecimalTrigger, record.TypeDecimalAmend, record.TypeDecimalCancel, record.TypeRejection:
+	case record.TypeDecimalOrder, record.TypeDecimalTrigger, record.TypeDecimalAmend, record.TypeDecimalCancel, record.TypeRejection,
+		record.TypeEngineOrder, record.TypeEngineTrigger, record.TypeEngineAmend, record.TypeEngineCancel:
 		c.decimalOrder(e, r.DecimalOrder())
 	case record.TypeOtherEvent:
 		c.other(e, r.OtherEvent())
@@ -196,7 +197,7 @@ func (c *converter) event(rs []*record.Record, m measures, shown parts) (*feedpb
 func (c *converter) trade(e *feedpb.Event, r *record.Record, shown parts) *feedpb.Trade {
 	t, b := c.slabs.trades.New(), r.TradeExecuted()
 	t.TradeId, t.TradeText, t.Currency = b.TradeID, c.said(record.TopicTradeText), c.symbol(c.quote.Name)
-	t.TakerSide, e.AsSent = feedpb.Side(b.TakerSide), r.Type.IsDecimalTrade()
+	t.TakerSide = feedpb.Side(b.TakerSide)
 	if c.isForeign {
 		t.Currency = c.terms.Quote
 	}
@@ -204,9 +205,14 @@ func (c *converter) trade(e *feedpb.Event, r *record.Record, shown parts) *feedp
 	if b.TakerSide == 0 && c.isForeign {
 		t.NoTaker, t.TakerSideUnknown = b.HasNoTaker(marks), marks.Has(record.UnknownSide)
 	}
+	n := record.TradeNumbers{MakerFee: record.TradeFee{MinorUnits: b.MakerFee}, TakerFee: record.TradeFee{MinorUnits: b.TakerFee}}
 	switch sent := r.DecimalTrade(); {
-	case e.AsSent:
-		t.Price, t.Quantity = c.number(sent.Price()), c.number(sent.Quantity())
+	case r.Type.IsEngineTrade():
+		n = r.EngineTrade().Numbers()
+		e.AsSent = n.Unit == 0
+		c.setNumbers(t, &n)
+	case r.Type.IsDecimalTrade():
+		t.Price, t.Quantity, e.AsSent = c.number(sent.Price()), c.number(sent.Quantity()), true
 		t.Volume, _ = sent.Quantity().Lots(sent.Lot())
 	case c.isForeign:
 		t.Price, t.Volume, t.Quantity = c.price(b.Price), b.Volume, c.quantity(b.Volume, c.terms.Lot)
@@ -218,12 +224,12 @@ func (c *converter) trade(e *feedpb.Event, r *record.Record, shown parts) *feedp
 	if shown.maker {
 		t.MakerOrderId, t.MakerAccount, t.MakerOffset = b.MakerOrderID, b.MakerAccount, feedpb.Offset(b.MakerOffset)
 		t.MakerOrderText, t.MakerAccountText = c.said(record.TopicMakerOrderText), c.said(record.TopicMakerAccountText)
-		t.MakerFee, t.MakerFeeAsset = c.fee(b.MakerFee, c.details.MakerFee, record.TopicAsset, marks.Has(record.ZeroMakerFee))
+		t.MakerFee, t.MakerFeeAsset = c.fee(&n.MakerFee, c.details.MakerFee, record.TopicAsset, marks.Has(record.ZeroMakerFee))
 	}
 	if shown.taker {
 		t.TakerOrderId, t.TakerAccount, t.TakerOffset = b.TakerOrderID, b.TakerAccount, feedpb.Offset(b.TakerOffset)
 		t.TakerOrderText, t.TakerAccountText = c.said(record.TopicTakerOrderText), c.said(record.TopicTakerAccountText)
-		t.TakerFee, t.TakerFeeAsset = c.fee(b.TakerFee, c.details.TakerFee, record.TopicTakerAsset, marks.Has(record.ZeroTakerFee))
+		t.TakerFee, t.TakerFeeAsset = c.fee(&n.TakerFee, c.details.TakerFee, record.TopicTakerAsset, marks.Has(record.ZeroTakerFee))
 	}
 	return t
 }

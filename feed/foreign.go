@@ -206,16 +206,18 @@ func (c *converter) data() []byte {
 }
 
 // fee returns the amount of a trade's fee, and for a foreign engine its asset. isZero says that a 0 in the trade was stated.
-func (c *converter) fee(inTrade int64, named *record.AssetEntry, topic record.Topic, isZero bool) (amount, asset string) {
+func (c *converter) fee(inTrade *record.TradeFee, named *record.AssetEntry, topic record.Topic, isZero bool) (amount, asset string) {
 	switch {
+	case inTrade.IsNamed():
+		return c.wideDecimal(inTrade.Units, 0, inTrade.Decimals), c.assetName(inTrade.Asset)
 	case named != nil:
 		return c.wideDecimal(named.Amount, named.AmountHigh, named.Decimals), c.assetOf(named, topic)
 	case !c.isForeign:
-		return c.amount(c.quote, inTrade), ""
-	case inTrade == 0 && !isZero:
+		return c.amount(c.quote, inTrade.MinorUnits), ""
+	case inTrade.MinorUnits == 0 && !isZero:
 		return "", ""
 	}
-	return c.amount(c.quote, inTrade), c.assetName(c.quote.Name)
+	return c.amount(c.quote, inTrade.MinorUnits), c.assetName(c.quote.Name)
 }
 
 var noCurrency = record.MustSymbol(record.NoCurrency)

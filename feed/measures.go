@@ -48,7 +48,8 @@ func measure(ctx context.Context, from measurer, r *record.Record, finer *scale)
 	switch r.Type {
 	case record.TypeInstrumentListed, record.TypeTradingState, record.TypeEngineSettlement, record.TypeDelisting:
 	case record.TypeOtherEvent, record.TypeRejection:
-	case record.TypeDecimalTrade, record.TypeDecimalBust, record.TypeDecimalOrder, record.TypeDecimalTrigger, record.TypeDecimalAmend, record.TypeDecimalCancel:
+	case record.TypeDecimalTrade, record.TypeDecimalBust, record.TypeDecimalOrder, record.TypeDecimalTrigger, record.TypeDecimalAmend, record.TypeDecimalCancel,
+		record.TypeEngineTrade, record.TypeEngineBust, record.TypeEngineOrder, record.TypeEngineTrigger, record.TypeEngineAmend, record.TypeEngineCancel:
 		m.money, err = from.money(ctx)
 		m.quote = m.money
 	case record.TypeSettlement:

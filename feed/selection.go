@@ -65,17 +65,17 @@ func likeExchange(t record.Type) record.Type {
 		return record.TypeSettlement
 	case record.TypeDelisting:
 		return record.TypeTradingState
-	case record.TypeDecimalTrade:
+	case record.TypeDecimalTrade, record.TypeEngineTrade:
 		return record.TypeTradeExecuted
-	case record.TypeDecimalBust:
+	case record.TypeDecimalBust, record.TypeEngineBust:
 		return record.TypeTradeBusted
-	case record.TypeDecimalOrder:
+	case record.TypeDecimalOrder, record.TypeEngineOrder:
 		return record.TypeOrderInsert
-	case record.TypeDecimalTrigger:
+	case record.TypeDecimalTrigger, record.TypeEngineTrigger:
 		return record.TypeOrderTriggered
-	case record.TypeDecimalAmend:
+	case record.TypeDecimalAmend, record.TypeEngineAmend:
 		return record.TypeOrderAmend
-	case record.TypeDecimalCancel:
+	case record.TypeDecimalCancel, record.TypeEngineCancel:
 		return record.TypeOrderCancel
 	}
 	return t

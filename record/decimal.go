@@ -5,7 +5,7 @@ import "unsafe"
 // This file has the events that a foreign engine's writer takes as they were sent. Their prices and quantities are Numbers, so
 // they need neither a tick nor a PriceUnit. Each also states the lot that its instrument had, if any, so that all readers count the same lots.
 
-// DecimalTrade is a trade or a bust with a quantity. All but its numbers lie where a TradeExecuted has them.
+// DecimalTrade is a trade or a bust with a quantity, as v0.8 stored it. All but its numbers lie where a TradeExecuted has them.
 type DecimalTrade struct {
 	Header
 	TradeID      uint64      // 48
@@ -75,7 +75,7 @@ type DecimalOrder struct {
 	Reason        CancelReason   // 121: of a cancel
 	KeptPriority  uint8          // 122: 1 if an amend has kept the order's place in the queue
 	InLots        uint8          // 123: 1 if the engine gave a volume: the quantities then count lots, and no lot is stated
-	_             [4]byte
+	Unit          uint32         // 124: see TradeNumbers.Unit. It is 0 unless the type IsEngineOrder, and in a cancel without a side
 }
 
 // DecimalOrder views r, for whose Type IsDecimalOrder is true.
@@ -92,7 +92,7 @@ type OrderNumbers struct {
 // Numbers returns the event's prices and quantities.
 func (b *DecimalOrder) Numbers() OrderNumbers {
 	n := OrderNumbers{Price: b.number(0), Quantity: b.number(1), Lot: b.lot.number()}
-	if b.Type == TypeDecimalAmend {
+	if b.isAmend() {
 		n.OldPrice, n.OldQuantity = b.number(2), b.number(3)
 	} else {
 		n.TriggerPrice, n.Display = b.number(2), b.number(3)
@@ -100,12 +100,14 @@ func (b *DecimalOrder) Numbers() OrderNumbers {
 	return n
 }
 
+func (b *DecimalOrder) isAmend() bool { return b.Type == TypeDecimalAmend || b.Type == TypeEngineAmend }
+
 func (b *DecimalOrder) number(i int) Number { return b.scales[i].of(b.units[i]) }
 
 // SetNumbers sets what Numbers returns. The record must have its type.
 func (b *DecimalOrder) SetNumbers(n OrderNumbers) {
 	all := [...]Number{n.Price, n.Quantity, n.TriggerPrice, n.Display}
-	if b.Type == TypeDecimalAmend {
+	if b.isAmend() {
 		all[2], all[3] = n.OldPrice, n.OldQuantity
 	}
 	for i, number := range all {
@@ -149,11 +151,14 @@ func (r *Record) OtherEvent() *OtherEvent { return (*OtherEvent)(unsafe.Pointer(
 func (t Type) IsDecimalTrade() bool { return t == TypeDecimalTrade || t == TypeDecimalBust }
 
 // IsDecimalOrder reports whether records of the type have the body DecimalOrder.
-func (t Type) IsDecimalOrder() bool { return TypeDecimalOrder <= t && t <= TypeRejection }
+func (t Type) IsDecimalOrder() bool {
+	isOfV08 := TypeDecimalOrder <= t && t <= TypeRejection
+	return isOfV08 || t.IsEngineOrder()
+}
 
-// IsTradeOrBust reports whether Record.TradeExecuted gives the ids, fees and sides of the type's records.
+// IsTradeOrBust reports whether Record.TradeExecuted gives the ids and sides of the type's records.
 func (t Type) IsTradeOrBust() bool {
-	return t == TypeTradeExecuted || t == TypeTradeBusted || t.IsDecimalTrade()
+	return t == TypeTradeExecuted || t == TypeTradeBusted || t.IsDecimalTrade() || t.IsEngineTrade()
 }
 
 var (

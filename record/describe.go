@@ -161,6 +161,12 @@ func (r *Record) Fields() []Field {
 		return r.DecimalTrade().fields()
 	case TypeDecimalOrder, TypeDecimalTrigger, TypeDecimalAmend, TypeDecimalCancel, TypeRejection:
 		return r.DecimalOrder().fields()
+	case TypeEngineTrade, TypeEngineBust:
+		return r.EngineTrade().fields()
+	case TypeEngineOrder, TypeEngineTrigger, TypeEngineAmend, TypeEngineCancel:
+		return append(r.DecimalOrder().fields(), Field{"unit", uint64(r.DecimalOrder().Unit)})
+	case TypeTradeUUIDs:
+		return r.TradeUUIDs().fields()
 	case TypeOtherEvent:
 		return []Field{{"order_id", r.OtherEvent().OrderID}, {"account", r.OtherEvent().Account}}
 	case TypePriceUnit:

@@ -8,13 +8,15 @@ import (
 )
 
 // Back returns how many records before r the event lies that r is a detail of, or 0 if it is no detail. An event's details are
-// the fees that name their assets, notes, and packed texts. They follow it without a gap.
+// the fees that its own record lacks, notes, and texts. They follow it without a gap.
 func (r *Record) Back() uint32 {
 	switch {
 	case r.Type == TypePackedTexts:
 		return uint32(r.PackedTexts().place & distanceMax)
 	case r.Type == TypeTaggedTexts:
 		return uint32(r.TaggedTexts().place >> taggedFlagBits)
+	case r.Type == TypeTradeUUIDs:
+		return 1
 	case r.Type.IsAssetEntry():
 		return r.AssetEntry().Back
 	case r.IsNote() && r.Note().Topic.OfEvent():
@@ -31,7 +33,7 @@ func (r *Record) IsDetailOf(event uint64) bool {
 
 // Details is what the records after an event of a foreign engine say about it. The zero value says nothing.
 type Details struct {
-	MakerFee, TakerFee *AssetEntry // nil unless the fee names its asset
+	MakerFee, TakerFee *AssetEntry // nil unless the fee has a record of its own; see also EngineTrade
 	StatesZero         bool        // see TopicStatedZero
 
 	text   []byte
@@ -105,6 +107,8 @@ func (d *Details) add(r *Record) error {
 	case r.Type == TypeTaggedTexts:
 		b := r.TaggedTexts()
 		return d.addPiece(b.GlobalSeq, b.piece[:], b.place&firstTagged != 0, b.place&lastTagged != 0)
+	case r.Type == TypeTradeUUIDs:
+		return d.addUUIDs(r.TradeUUIDs())
 	case r.IsNote() && r.Note().Topic == TopicStatedZero:
 		d.StatesZero = true
 	case r.IsNote():

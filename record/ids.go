@@ -55,11 +55,12 @@ func (r *Record) IDs(dst *[MaxIDs]ID) int {
 	}
 	switch r.Type {
 	case TypeOrderInsert, TypeOrderCancel, TypeOrderAmend, TypeOrderTriggered, TypeOrderNamed,
-		TypeDecimalOrder, TypeDecimalTrigger, TypeDecimalAmend, TypeDecimalCancel, TypeRejection, TypeOtherEvent:
+		TypeDecimalOrder, TypeDecimalTrigger, TypeDecimalAmend, TypeDecimalCancel, TypeRejection, TypeOtherEvent,
+		TypeEngineOrder, TypeEngineTrigger, TypeEngineAmend, TypeEngineCancel:
 		b := r.OrderInsert() // all of them have their ids at the same offsets
 		add(OrderID, b.OrderID)
 		add(AccountID, b.Account)
-	case TypeTradeExecuted, TypeTradeBusted, TypeDecimalTrade, TypeDecimalBust:
+	case TypeTradeExecuted, TypeTradeBusted, TypeDecimalTrade, TypeDecimalBust, TypeEngineTrade, TypeEngineBust:
 		b := r.TradeExecuted()
 		add(OrderID, b.MakerOrderID)
 		add(OrderID, b.TakerOrderID)
@@ -94,9 +95,10 @@ func (r *Record) HasID(id ID) bool {
 func (r *Record) hasOrder(id uint64) bool {
 	switch r.Type {
 	case TypeOrderInsert, TypeOrderCancel, TypeOrderAmend, TypeOrderTriggered, TypeOrderNamed,
-		TypeDecimalOrder, TypeDecimalTrigger, TypeDecimalAmend, TypeDecimalCancel, TypeRejection, TypeOtherEvent:
+		TypeDecimalOrder, TypeDecimalTrigger, TypeDecimalAmend, TypeDecimalCancel, TypeRejection, TypeOtherEvent,
+		TypeEngineOrder, TypeEngineTrigger, TypeEngineAmend, TypeEngineCancel:
 		return r.OrderInsert().OrderID == id
-	case TypeTradeExecuted, TypeTradeBusted, TypeDecimalTrade, TypeDecimalBust:
+	case TypeTradeExecuted, TypeTradeBusted, TypeDecimalTrade, TypeDecimalBust, TypeEngineTrade, TypeEngineBust:
 		b := r.TradeExecuted()
 		return b.MakerOrderID == id || b.TakerOrderID == id
 	}
@@ -106,9 +108,10 @@ func (r *Record) hasOrder(id uint64) bool {
 func (r *Record) hasAccount(id uint64) bool {
 	switch r.Type {
 	case TypeOrderInsert, TypeOrderCancel, TypeOrderAmend, TypeOrderTriggered, TypeOrderNamed,
-		TypeDecimalOrder, TypeDecimalTrigger, TypeDecimalAmend, TypeDecimalCancel, TypeRejection, TypeOtherEvent:
+		TypeDecimalOrder, TypeDecimalTrigger, TypeDecimalAmend, TypeDecimalCancel, TypeRejection, TypeOtherEvent,
+		TypeEngineOrder, TypeEngineTrigger, TypeEngineAmend, TypeEngineCancel:
 		return r.OrderInsert().Account == id
-	case TypeTradeExecuted, TypeTradeBusted, TypeDecimalTrade, TypeDecimalBust:
+	case TypeTradeExecuted, TypeTradeBusted, TypeDecimalTrade, TypeDecimalBust, TypeEngineTrade, TypeEngineBust:
 		b := r.TradeExecuted()
 		return b.MakerAccount == id || b.TakerAccount == id
 	case TypeAccountUpdate, TypeAccountOpened, TypeDeposit, TypeWithdraw, TypeParticipantState, TypeCashAdjusted, TypeAssetEntry, TypeWideAssetEntry, TypeAssetAdjusted:

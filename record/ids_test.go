@@ -31,6 +31,12 @@ func TestIDs(t *testing.T) {
 		TypeRejection:      {{OrderID, 1}, {AccountID, 3}},
 		TypeDecimalTrade:   {{OrderID, 2}, {OrderID, 3}, {TradeID, 1}, {AccountID, 4}, {AccountID, 5}},
 		TypeDecimalBust:    {{OrderID, 2}, {OrderID, 3}, {TradeID, 1}, {AccountID, 4}, {AccountID, 5}},
+		TypeEngineOrder:    {{OrderID, 1}, {AccountID, 3}},
+		TypeEngineTrigger:  {{OrderID, 1}, {AccountID, 3}},
+		TypeEngineAmend:    {{OrderID, 1}, {AccountID, 3}},
+		TypeEngineCancel:   {{OrderID, 1}, {AccountID, 3}},
+		TypeEngineTrade:    {{OrderID, 2}, {OrderID, 3}, {TradeID, 1}, {AccountID, 4}, {AccountID, 5}},
+		TypeEngineBust:     {{OrderID, 2}, {OrderID, 3}, {TradeID, 1}, {AccountID, 4}, {AccountID, 5}},
 		TypeOtherEvent:     {{OrderID, 1}, {AccountID, 2}},
 
 		TypeParticipantState: {{AccountID, 1}},

@@ -16,7 +16,7 @@ const (
 )
 
 // Number is a price or a quantity that depends on no listing: Units × 10^-Decimals. Its decimals have no trailing zeros, so equal
-// numbers have equal bytes. The zero value was not stated, which is not the same as 0.
+// numbers have equal bytes; but see TradeNumbers.Unit. The zero value was not stated, which is not the same as 0.
 type Number struct {
 	Units    int64
 	Decimals uint8

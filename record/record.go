@@ -65,8 +65,15 @@ const (
 	TypeRejection        Type = 32
 	TypeOtherEvent       Type = 33
 	TypeTaggedTexts      Type = 34
+	TypeEngineTrade      Type = 35
+	TypeEngineBust       Type = 36
+	TypeEngineOrder      Type = 37
+	TypeEngineTrigger    Type = 38
+	TypeEngineAmend      Type = 39
+	TypeEngineCancel     Type = 40
+	TypeTradeUUIDs       Type = 41
 
-	typeLimit = 35
+	typeLimit = 42
 )
 
 var typeNames = [typeLimit]string{
@@ -104,6 +111,13 @@ var typeNames = [typeLimit]string{
 	TypeRejection:        "Rejection",
 	TypeOtherEvent:       "OtherEvent",
 	TypeTaggedTexts:      "TaggedTexts",
+	TypeEngineTrade:      "EngineTrade",
+	TypeEngineBust:       "EngineBust",
+	TypeEngineOrder:      "EngineOrder",
+	TypeEngineTrigger:    "EngineTrigger",
+	TypeEngineAmend:      "EngineAmend",
+	TypeEngineCancel:     "EngineCancel",
+	TypeTradeUUIDs:       "TradeUUIDs",
 }
 
 // Known reports whether t is a type of this version.

@@ -77,6 +77,30 @@ func sample(t Type) Record {
 		if t == TypeRejection {
 			b.InLots = 1
 		}
+	case TypeEngineTrade, TypeEngineBust:
+		b := r.EngineTrade()
+		b.TradeID, b.MakerOrderID, b.TakerOrderID, b.MakerAccount, b.TakerAccount = 1, 2, 3, 4, 5
+		b.TakerSide, b.MakerOffset, b.TakerOffset = Sell, Open, CloseToday
+		n := TradeNumbers{Price: Number{-6, 0, true}, Quantity: Number{7, 12, true}, Lot: Number{99_999_999, 3, true}, MakerFee: TradeFee{MinorUnits: 8}, TakerFee: TradeFee{MinorUnits: 9}}
+		if t == TypeEngineTrade {
+			n.Price, n.Quantity, n.Lot, n.Unit = Number{6_000_050, 2, true}, Number{7, 0, true}, Number{}, 5
+			n.MakerFee, n.TakerFee = TradeFee{0, MustSymbol("BTC"), -1234, 8}, TradeFee{9, MustSymbol("USDT"), 90, 3}
+		}
+		b.SetNumbers(&n)
+	case TypeEngineOrder, TypeEngineTrigger, TypeEngineAmend, TypeEngineCancel:
+		b := r.DecimalOrder()
+		b.OrderID, b.ClientOrderID, b.Account, b.ValidUntil, b.InLots, b.Unit = 1, 2, 3, 20250117, 1, 5
+		b.Side, b.Offset, b.Kind, b.TimeInForce, b.Trigger, b.Reason, b.KeptPriority = Sell, Reduce, PostOnly, GTD, Rise, CancelLimits, 1
+		b.SetNumbers(OrderNumbers{
+			Price: Number{-40, 2, true}, Quantity: Number{5, 0, true}, TriggerPrice: Number{60, 2, true}, Display: Number{7, 0, true},
+			OldPrice: Number{80, 2, true}, OldQuantity: Number{9, 0, true},
+		})
+	case TypeTradeUUIDs:
+		var p Packer
+		for i, topic := range packedTopics[:tradeTexts] {
+			p.Add(topic, "0192f3a4-5b6c-7d8e-9fa0-b1c2d3e4f50"+string(rune('1'+i)))
+		}
+		p.TakeNext(&r, 1)
 	case TypeOtherEvent:
 		r.OtherEvent().OrderID, r.OtherEvent().Account = 1, 2
 	case TypePriceUnit:
@@ -219,7 +243,7 @@ func TestCheckNamesWhatIsWrong(t *testing.T) {
 	}{
 		{"version", func(r *Record) { r.Version = 2 }, ErrVersion, "version 2"},
 		{"zeroed", func(r *Record) { *r = Record{} }, ErrVersion, "version 0"},
-		{"type", func(r *Record) { r.Type = typeLimit }, ErrVersion, "record type 35"},
+		{"type", func(r *Record) { r.Type = typeLimit }, ErrVersion, "record type 42"},
 		{"flags", func(r *Record) { r.Flags = 0x8000 }, ErrVersion, "flags 0x8000"},
 		{"seq", func(r *Record) { r.Seq = 0 }, ErrCorrupt, "start at 1"},
 		{"global sequence number", func(r *Record) { r.GlobalSeq = 0 }, ErrCorrupt, "start at 1"},

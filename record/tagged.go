@@ -45,8 +45,10 @@ var taggedTopics = [...]Topic{TopicFields, TopicKind, TopicRequest, TopicClientO
 // TaggedTexts views r, whose Type is TypeTaggedTexts.
 func (r *Record) TaggedTexts() *TaggedTexts { return (*TaggedTexts)(unsafe.Pointer(r)) }
 
-// IsTexts reports whether records of the type are PackedTexts or TaggedTexts.
-func (t Type) IsTexts() bool { return t == TypePackedTexts || t == TypeTaggedTexts }
+// IsTexts reports whether records of the type are PackedTexts, TaggedTexts or TradeUUIDs.
+func (t Type) IsTexts() bool {
+	return t == TypePackedTexts || t == TypeTaggedTexts || t == TypeTradeUUIDs
+}
 
 func (b *TaggedTexts) checksum() uint16 {
 	return uint16(crc32.Update(uint32(b.place), Castagnoli, b.piece[:]))
@@ -74,9 +76,6 @@ func (p *Packer) AddTagged(topic Topic, text string) {
 
 // Tag makes the event's texts TaggedTexts, of which there is then at least one piece.
 func (p *Packer) Tag() { p.isTagged = true }
-
-// IsTagged reports whether the next piece must be taken with TakeTagged.
-func (p *Packer) IsTagged() bool { return p.isTagged }
 
 // TakeTagged is Take for TaggedTexts. The distance may be up to 16,383.
 func (p *Packer) TakeTagged(b *TaggedTexts, distance int) {

@@ -120,8 +120,31 @@ func (p *Packer) turnTo(topic Topic) {
 	panic("record: texts of this topic cannot be packed") //nolint:forbidigo // the caller's constant is wrong
 }
 
-// HasPiece reports whether Take or TakeTagged must be called.
+// HasPiece reports whether the texts need another record.
 func (p *Packer) HasPiece() bool { return len(p.packed) > 0 || p.isTagged }
+
+// NextType returns the type of that record, which lies so many records after an event of some type.
+func (p *Packer) NextType(event Type, distance int) Type {
+	switch {
+	case p.isTagged:
+		return TypeTaggedTexts
+	case event.IsEngineTrade() && distance == 1 && p.hasOnlyUUIDs():
+		return TypeTradeUUIDs
+	}
+	return TypePackedTexts
+}
+
+// TakeNext fills the body of a record that has the NextType.
+func (p *Packer) TakeNext(r *Record, distance int) {
+	switch r.Type {
+	case TypeTaggedTexts:
+		p.TakeTagged(r.TaggedTexts(), distance)
+	case TypeTradeUUIDs:
+		p.takeUUIDs(r.TradeUUIDs())
+	default:
+		p.Take(r.PackedTexts(), distance)
+	}
+}
 
 // Take fills the body of the next piece, which lies 1 to 63 records after its event. After the last piece the Packer is empty.
 func (p *Packer) Take(b *PackedTexts, distance int) {

@@ -118,6 +118,15 @@ func takeDefault[E ~uint8](sent *E, stored, former E) {
 type entry struct {
 	records []record.Record  // without texts
 	texts   []*record.Record // notes or packed texts, numbered as if the event had the global sequence number 0
+	name    string           // the text of the client's id, if an OrderNamed has it
+}
+
+// text returns the entry's text of a topic. d has read its texts.
+func (e *entry) text(d *record.Details, topic record.Topic) []byte {
+	if topic == record.TopicClientOrderText && e.name != "" {
+		return []byte(e.name)
+	}
+	return d.Text(topic)
 }
 
 // differenceOfTexts compares what the texts say, because one side may have them packed and the other in notes.
@@ -127,7 +136,7 @@ func (e *entry) differenceOfTexts(again *entry) string {
 		return "unreadable texts: " + err.Error()
 	}
 	for topic := record.Topic('a'); topic.OfEvent(); topic++ {
-		switch stored, sent := old.Text(topic), now.Text(topic); {
+		switch stored, sent := e.text(&old, topic), again.text(&now, topic); {
 		case bytes.Equal(stored, sent):
 		case len(stored) == 0 && e.mayLack(topic):
 		case topic == record.TopicMarks:
@@ -152,50 +161,61 @@ func (e *entry) mayLack(topic record.Topic) bool {
 	return topic == record.TopicMarks
 }
 
-// entriesIn returns the entries, in which equal amounts have equal bytes, and the units of prices.
+// entriesIn returns the entries, in the form of v0.8 and with equal bytes for equal amounts, and the units of their prices.
 func entriesIn(transaction []record.Record) (entries []entry, units map[record.Symbol]Decimal) {
 	units = make(map[record.Symbol]Decimal)
-	named := false // the last record was the name of the next one
+	name := "" // of the next entry
 	for _, r := range transaction {
-		if isLabel := r.IsNote() && r.Note().Topic == record.TopicOwner; isLabel {
-			continue
-		}
-		if isText := r.Back() > 0 && !r.Type.IsAssetEntry(); isText && entries != nil {
+		isDetail := r.Back() > 0 && entries != nil
+		switch {
+		case r.IsNote() && r.Note().Topic == record.TopicOwner: // a label
+		case r.Type == record.TypePriceUnit:
+			units[r.Instrument] = Decimal{Units: int64(r.PriceUnit().Size), Scale: r.PriceUnit().Decimals}
+		case r.Type == record.TypeOrderNamed && !r.IsNote():
+			name = r.OrderNamed().Text()
+		case isDetail && !r.Type.IsAssetEntry():
 			last := &entries[len(entries)-1]
 			r.GlobalSeq = uint64(r.Back())
 			last.texts = append(last.texts, new(r))
-			continue
+		case isDetail, r.IsNote() && entries != nil:
+			entries[len(entries)-1].add(r)
+		case r.Type.HasEarlierForm():
+			if size, decimals, hasPrice := r.Unit(); hasPrice {
+				units[r.Instrument] = Decimal{Units: int64(size), Scale: decimals}
+			}
+			entries = append(entries, entry{})
+			entries[len(entries)-1].add(inEarlierForm(&r)...)
+		default:
+			entries, name = append(entries, entry{name: name}), ""
+			entries[len(entries)-1].add(r)
 		}
-		follows := named || r.IsNote()
-		switch b := r.AssetEntry(); r.Type {
-		case record.TypePriceUnit:
-			units[r.Instrument] = Decimal{Units: int64(r.PriceUnit().Size), Scale: r.PriceUnit().Decimals}
-			continue
-		case record.TypeDecimalTrade, record.TypeDecimalBust: // the lot may have been stated since
+	}
+	return entries, units
+}
+
+// add clears what the engine has not sent, and drops the trailing zeros of amounts.
+func (e *entry) add(records ...record.Record) {
+	for _, r := range records {
+		switch b := r.AssetEntry(); {
+		case r.Type.IsDecimalTrade(): // the lot may have been stated since
 			trade := r.DecimalTrade()
 			trade.SetNumbers(trade.Price(), trade.Quantity(), record.Number{})
-		case record.TypeDecimalOrder, record.TypeDecimalTrigger, record.TypeDecimalAmend, record.TypeDecimalCancel, record.TypeRejection:
+		case r.Type.IsDecimalOrder():
 			numbers := r.DecimalOrder().Numbers()
 			numbers.Lot = record.Number{}
 			r.DecimalOrder().SetNumbers(numbers)
-		case record.TypeDelisting: // its body is not the engine's
+		case r.Type == record.TypeDelisting: // its body is not the engine's
 			clear(r.Body[:])
-		case record.TypeAssetEntry, record.TypeWideAssetEntry, record.TypeAssetAdjusted:
+		case r.Type.IsAssetEntry():
 			if b.AmountHigh == 0 { // a wider one has no trailing zeros
 				b.Amount, b.Decimals = shortest(b.Amount, b.Decimals)
 			}
 			if b.LockedHigh == 0 {
 				b.Locked, b.LockedDecimals = shortest(b.Locked, b.LockedDecimals)
 			}
-			follows = b.Back > 0
 		}
-		if named = r.Type == record.TypeOrderNamed && !r.IsNote(); !follows || entries == nil {
-			entries = append(entries, entry{})
-		}
-		last := &entries[len(entries)-1]
-		last.records = append(last.records, r)
+		e.records = append(e.records, r)
 	}
-	return entries, units
 }
 
 func shortest(units int64, decimals uint8) (int64, uint8) {

@@ -8,7 +8,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/record/clientid"
 	"github.com/countinghouse/countinghouse/recorder/catalog"
 )
 
@@ -75,13 +74,9 @@ func (e *Encoder) stagePackedIn(s *stream, event int, fields record.OwnFields) {
 	if fields != "" {
 		e.stageFields(fields)
 	}
-	for e.packer.IsTagged() {
-		piece := e.more(s, record.TypeTaggedTexts).TaggedTexts()
-		e.packer.TakeTagged(piece, len(e.staged)-1-event)
-	}
 	for e.packer.HasPiece() {
-		piece := e.more(s, record.TypePackedTexts).PackedTexts()
-		e.packer.Take(piece, len(e.staged)-1-event)
+		distance := len(e.staged) - event
+		e.packer.TakeNext(e.more(s, e.packer.NextType(e.slots[event].Type, distance)), distance)
 	}
 }
 
@@ -127,114 +122,12 @@ func (e *Encoder) stagePieces(event int, topic record.Topic, text string) {
 	}
 }
 
-// noteStatedZero tells an optional price of 0 from one that was left out, because a record in ticks has 0 for both. It must follow
-// the event's texts.
-func (e *Encoder) noteStatedZero(event int, price Decimal) {
-	if !isStatedZero(price) {
-		return
-	}
-	n := e.more(e.staged[event], record.TypeOrderNamed).Note()
-	n.Topic, n.Before = record.TopicStatedZero, uint32(len(e.staged)-1-event)
-}
-
-// orderIDs are the ids that an order, an amend and a cancel have in common.
-type orderIDs struct {
-	order, client, account uint64
-}
-
-// clientID is idOf for a client's order id, and checks it. The number of a text may be above 2^63-1.
-func (e *Encoder) clientID(number uint64, text string) uint64 {
-	if text == "" {
-		e.checkIDs(1, number)
-		return number
-	}
-	derived, _ := clientid.Of(text)
-	if number != 0 && number != derived {
-		e.checkIDs(1, number)
-		return e.idOf(catalog.ClientOrderID, number, text)
-	}
-	if e.hasLabels(catalog.ClientOrderID) {
-		e.numberOfText(catalog.ClientOrderID, text) // it may refuse
-	}
-	e.labelling.forms.Alone.Add(catalog.ClientOrderID)
-	return derived
-}
-
-// stageOrderName completes the ids from their texts, and stages the text of the client's id.
-func (e *Encoder) stageOrderName(ids orderIDs, orderText, clientText, accountText string) orderIDs {
-	ids = orderIDs{e.idOf(catalog.OrderID, ids.order, orderText), e.clientID(ids.client, clientText), e.idOf(catalog.AccountID, ids.account, accountText)}
-	e.checkIDs(ids.order, ids.account)
-	if clientText == "" || !e.checkText("ClientOrderText", clientText, record.OrderNameMax) {
-		return ids
-	}
-	b := e.more(e.current, record.TypeOrderNamed).OrderNamed()
-	b.OrderID, b.ClientOrderID, b.Account = ids.order, ids.client, ids.account
-	b.SetText(clientText)
-	return ids
-}
-
 // stageTexts directly follows the record of an event that has no more details than these.
-func (e *Encoder) stageTexts(field, orderText, accountText, data string, fields record.OwnFields) {
+func (e *Encoder) stageTexts(accountText, data string, fields record.OwnFields) {
 	event := len(e.staged) - 1
-	e.stageText(record.TopicOrderText, field, orderText)
 	e.stageText(record.TopicAccountText, "AccountText", accountText)
 	e.stageData(data)
 	e.stagePacked(event, fields)
-}
-
-func (t *Trade[D]) hasDetails() bool {
-	hasTexts := len(t.IDText)|len(t.MakerOrderText)|len(t.TakerOrderText)|len(t.MakerAccountText)|len(t.TakerAccountText)|
-		len(t.MakerFeeAsset)|len(t.TakerFeeAsset)|len(t.Data)|len(t.Fields) != 0
-	return hasTexts || isStatedZero(t.MakerFee) || isStatedZero(t.TakerFee)
-}
-
-// stageDetails completes the trade or bust that was staged last.
-func (e Stager[D]) stageDetails(t *Trade[D], marks record.Marks) {
-	event := len(e.staged) - 1
-	b := e.slots[event].TradeExecuted()
-	b.TradeID = e.idOf(catalog.TradeID, t.ID, t.IDText)
-	b.MakerOrderID, b.TakerOrderID = e.idOf(catalog.OrderID, t.MakerOrderID, t.MakerOrderText), e.idOf(catalog.OrderID, t.TakerOrderID, t.TakerOrderText)
-	b.MakerAccount, b.TakerAccount = e.idOf(catalog.AccountID, t.MakerAccount, t.MakerAccountText), e.idOf(catalog.AccountID, t.TakerAccount, t.TakerAccountText)
-	e.checkIDs(e.requiredTradeID(b.TradeID), b.MakerOrderID|b.TakerOrderID|b.MakerAccount|b.TakerAccount)
-	marks |= e.stageFee(event, record.AssetMakerFee, t.MakerFeeAsset, Decimal(t.MakerFee))
-	marks |= e.stageFee(event, record.AssetTakerFee, t.TakerFeeAsset, Decimal(t.TakerFee))
-	e.packer.AddMarks(marks)
-	e.stageText(record.TopicTradeText, "IDText", t.IDText)
-	e.stageText(record.TopicMakerOrderText, "MakerOrderText", t.MakerOrderText)
-	e.stageText(record.TopicTakerOrderText, "TakerOrderText", t.TakerOrderText)
-	e.stageText(record.TopicMakerAccountText, "MakerAccountText", t.MakerAccountText)
-	e.stageText(record.TopicTakerAccountText, "TakerAccountText", t.TakerAccountText)
-	e.stageData(t.Data)
-	e.stagePacked(event, t.Fields)
-}
-
-// stageFee puts a fee into its trade if it is in minor units of the currency. If it names its asset, it gets a record too.
-func (e *Encoder) stageFee(event int, kind record.AssetKind, asset string, fee Decimal) record.Marks {
-	trade := e.slots[event].TradeExecuted()
-	field, assetField, topic, account, inCurrency := "MakerFee", "MakerFeeAsset", record.TopicAsset, trade.MakerAccount, &trade.MakerFee
-	zero, lacks := record.ZeroMakerFee, record.LacksMakerFee
-	if kind == record.AssetTakerFee {
-		zero, lacks = record.ZeroTakerFee, record.LacksTakerFee
-		field, assetField, topic, account, inCurrency = "TakerFee", "TakerFeeAsset", record.TopicTakerAsset, trade.TakerAccount, &trade.TakerFee
-	}
-	if asset == "" {
-		*inCurrency = e.fee(field, fee)
-		return zero.If(isStatedZero(fee))
-	}
-	amount := e.assetAmount(field, fee)
-	isZero := amount.low == 0 && amount.high == 0
-	if units, exact := rescale(fee, e.money.decimals); exact && e.money.is(asset) {
-		*inCurrency = units
-	}
-	id := trade.TradeID
-	b := e.more(e.current, record.TypeAssetEntry).AssetEntry()
-	b.Kind, b.Account, b.Reference, b.Back = kind, account, id, uint32(len(e.staged)-1-event)
-	b.Amount, b.AmountHigh, b.Decimals = amount.low, amount.high, amount.decimals
-	e.nameAsset(event, topic, assetField, asset)
-	if amount.decimals == record.UnstatedDecimals {
-		return lacks
-	}
-	return zero.If(isZero && e.money.is(asset))
 }
 
 // Transfer stages a deposit or a withdrawal.
@@ -245,7 +138,8 @@ func (e Stager[D]) Transfer(t *Transfer[D], kind record.AssetKind) {
 	event := len(e.staged)
 	b := e.stageAssetEntry(kind, e.idOf(catalog.AccountID, t.Account, t.AccountText))
 	b.Reference = e.idOf(catalog.ReferenceID, t.Reference, t.ReferenceText)
-	e.checkIDs(b.Account, b.Reference)
+	e.requireID(b.Account)
+	e.limitIDs(b.Reference)
 	amount := e.assetAmount("Amount", Decimal(t.Amount))
 	if b.Amount, b.AmountHigh, b.Decimals = amount.low, amount.high, amount.decimals; !amount.isPositive() {
 		e.refuse("Amount %s: use a positive number", Decimal(t.Amount))
@@ -262,7 +156,7 @@ func (e Stager[D]) Balance(u *Balance[D]) {
 	}
 	event := len(e.staged)
 	b := e.stageAssetEntry(record.AssetBalance, e.idOf(catalog.AccountID, u.Account, u.AccountText))
-	e.checkIDs(b.Account, 0)
+	e.requireID(b.Account)
 	total, locked := e.assetAmount("Total", Decimal(u.Total)), e.assetAmount("Locked", Decimal(u.Locked))
 	b.Amount, b.AmountHigh, b.Decimals = total.low, total.high, total.decimals
 	b.Locked, b.LockedHigh, b.LockedDecimals = locked.low, locked.high, locked.decimals
@@ -290,20 +184,28 @@ func (e *Encoder) finishAssetEntry(event int, asset, accountText, data string) {
 
 // nameAsset sets the asset of the AssetEntry that was staged last, which has its amounts. It may move the staged records.
 func (e *Encoder) nameAsset(event int, topic record.Topic, field, name string) {
+	symbol, isName := e.assetSymbol(field, name)
+	b := e.slots[len(e.staged)-1].AssetEntry()
+	b.Asset = symbol
+	b.SetType()
+	if !isName && e.fault == nil {
+		e.stagePieces(event, topic, name)
+	}
+}
+
+// assetSymbol is record.AssetSymbol, and checks the name.
+func (e *Encoder) assetSymbol(field, name string) (symbol record.Symbol, isName bool) {
 	if name == record.NoCurrency && e.money.is(name) && !e.repeats && !e.imports {
 		e.refuse("%s %s stands for no asset in a cluster without a currency: leave it out, or choose another name", field, record.NoCurrency)
 	}
-	symbol, isName := record.AssetSymbol(name)
-	b := e.slots[len(e.staged)-1].AssetEntry()
-	b.Asset = symbol
-	if b.SetType(); isName {
-		return
+	symbol, isName = record.AssetSymbol(name)
+	if isName {
+		return symbol, true
 	}
 	if err := record.CheckPublishedName(name); err != nil {
 		e.refuse("%s %w", field, err)
-		return
 	}
-	e.stagePieces(event, topic, name)
+	return symbol, false
 }
 
 // assetUnits is an amount as a record.AssetEntry has it.

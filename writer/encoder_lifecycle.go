@@ -25,7 +25,8 @@ func (e Stager[D]) Adjustment(a *Adjustment[D]) {
 	event := len(e.staged)
 	b := e.stageAssetEntry(record.AssetAdjustment, e.idOf(catalog.AccountID, a.Account, a.AccountText))
 	b.Reference = e.idOf(catalog.ReferenceID, a.Reference, a.ReferenceText)
-	e.checkIDs(b.Account, b.Reference)
+	e.requireID(b.Account)
+	e.limitIDs(b.Reference)
 	amount := e.assetAmount("Amount", Decimal(a.Amount))
 	b.Amount, b.AmountHigh, b.Decimals = amount.low, amount.high, amount.decimals
 	e.finishAssetEntry(event, a.Asset, a.AccountText, a.Data)
@@ -47,7 +48,7 @@ func (e Stager[D]) Settlement(s *Settlement[D]) {
 	}
 	e.checkDate("Day", s.Day)
 	b.FinalPrice, b.FinalDecimals = e.settlementPrice(Decimal(s.Price))
-	e.stageTexts("", "", "", s.Data, s.Fields)
+	e.stageTexts("", s.Data, s.Fields)
 }
 
 // TradingState stages a halt, or a change of the phase.
@@ -73,7 +74,7 @@ func (e Stager[D]) TradingState(s *TradingState) {
 	if s.Data != "" {
 		e.packer.Tag() // a resent state must equal the stored one
 	}
-	e.stageTexts("", "", "", s.Data, s.Fields)
+	e.stageTexts("", s.Data, s.Fields)
 }
 
 func (e *Encoder) optionalDate(field string, day uint32) uint32 {

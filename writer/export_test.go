@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/feature"
 	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/recorder/catalog"
 	"github.com/countinghouse/countinghouse/recorder/outbox"
@@ -34,6 +35,23 @@ func (w *Writer) ForgetLastSeq(instrument string) { w.streams[instrument].seq-- 
 
 // StageNote gives the transaction's first event a text in notes, as v0.6 stored it.
 func (e *Encoder) StageNote(topic record.Topic, text string) { e.stagePieces(0, topic, text) }
+
+// SetGate says whether a writer with an embedded node stores records of feature.OneForm.
+func (w *Writer) SetGate(isOpen bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.gate.isOpen = isOpen
+}
+
+// HighestLevel returns that of the records in the outbox.
+func (w *Writer) HighestLevel() (level feature.Level) {
+	for sequence := range w.Sequence() {
+		for _, r := range engine.RecentWindow(w.outbox, sequence+1).Transactions[sequence+1] {
+			level = max(level, feature.Of(&r))
+		}
+	}
+	return level
+}
 
 // ForgetLabels stores the staged transaction, and the marks from there on, as v0.8 did.
 func (e *Encoder) ForgetLabels() { e.labelling, e.coverage = labelling{}, catalog.Coverage{} }

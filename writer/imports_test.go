@@ -5,8 +5,6 @@ package writer
 import (
 	"errors"
 	"testing"
-
-	"github.com/countinghouse/countinghouse/record"
 )
 
 func TestOnlyImportedTradesMayLackAnID(t *testing.T) {
@@ -18,7 +16,7 @@ func TestOnlyImportedTradesMayLackAnID(t *testing.T) {
 	defer w.Close()
 	publish := func() error {
 		return w.Publish(1, Entries{Len: 1, Stage: func(e *Encoder) error {
-			Stager[Decimal]{e}.Trade(&Trade[Decimal]{Instrument: "A", Price: one, Volume: 1}, record.TypeTradeExecuted)
+			Stager[Decimal]{e}.Trade(&Trade[Decimal]{Instrument: "A", Price: one, Volume: 1})
 			return e.fault
 		}})
 	}

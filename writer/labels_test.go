@@ -40,11 +40,11 @@ func publishAsV08(t *testing.T, w *Writer, entries ...Entry) {
 		for i, entry := range entries {
 			switch v := entry.(type) {
 			case Trade:
-				stager.Trade((*writer.Trade[Decimal])(&v), record.TypeTradeExecuted)
+				stager.Trade((*writer.Trade[Decimal])(&v))
 			case Bust:
-				stager.Trade((*writer.Trade[Decimal])(&v), record.TypeTradeBusted)
+				stager.Bust((*writer.Trade[Decimal])(&v))
 			case Order:
-				stager.Order((*writer.Order[Decimal])(&v), record.TypeOrderInsert)
+				stager.Order((*writer.Order[Decimal])(&v))
 			case Cancel:
 				stager.Cancel((*writer.Cancel[Decimal])(&v))
 			case Account:

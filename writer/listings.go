@@ -357,7 +357,7 @@ func (w *Writer) claim(ctx context.Context, symbols []record.Symbol, returning m
 			return err
 		}
 	}
-	return w.recorder.Admit(symbols, 0)
+	return w.recorder.Admit(symbols, w.followedLevel())
 }
 
 // shardFor returns the shard that is to take a new instrument.

@@ -76,6 +76,7 @@ func Open(ctx context.Context, o Options) (*Writer, error) {
 	if end := w.outbox.Published(); !w.coverage.IsComplete {
 		w.keeping.Go(func() { w.learnLabels(end, cmp.Or(o.LakeServer, o.Exporter)) })
 	}
+	w.startGate(ctx, &o)
 	w.keeping.Go(w.keep)
 	w.keeping.Go(w.relist)
 	return w, nil

@@ -25,20 +25,15 @@ func realTrade(n uint64) Trade {
 	}
 }
 
-func TestTextsTakeOneRecord(t *testing.T) {
+func TestAnOrdersTextsTakeOneRecord(t *testing.T) {
 	t.Parallel()
 	w := openWriter(t, writerOptions(t, ""))
-	order := Order{Instrument: "ABC", IDText: uuid, AccountText: "user-000123", Price: dec("100.05"), Volume: 1, Side: Buy}
-	for i, c := range []struct {
-		entry   Entry
-		records uint64
-	}{{realTrade(1), 4}, {order, 2}} {
-		noError(t, w.Publish(uint64(i+1), c.entry, tradeOf(9)))
-		all := followed(t, w, FollowOptions{})
-		events := all[len(all)-1].Events
-		if got := events[1].GlobalSeq - events[0].GlobalSeq; got != c.records {
-			t.Errorf("%T takes %d records, not %d", c.entry, got, c.records)
-		}
+	order := Order{Instrument: "ABC", IDText: uuid, ClientOrderText: uuid, AccountText: "user-000123", Price: dec("100.05"), Volume: 1, Side: Buy}
+	noError(t, w.Publish(1, order, tradeOf(9)))
+	all := followed(t, w, FollowOptions{})
+	events := all[len(all)-1].Events
+	if got := events[1].GlobalSeq - events[0].GlobalSeq; got != 2 {
+		t.Errorf("it takes %d records", got)
 	}
 }
 
@@ -49,7 +44,7 @@ func TestNotesAndPackedTextsSayTheSame(t *testing.T) {
 	const data = "\x00\xffj"
 	trade := Trade{Instrument: "ABC", ID: TextID(uuid), Price: dec("100.05"), Volume: 3, TakerSide: Buy}
 	noError(t, writer.Inside(w).Publish(1, writer.Entries{Len: 1, Stage: func(e *writer.Encoder) error {
-		writer.Stager[Decimal]{Encoder: e}.Trade((*writer.Trade[Decimal])(&trade), record.TypeTradeExecuted)
+		writer.Stager[Decimal]{Encoder: e}.Trade((*writer.Trade[Decimal])(&trade))
 		e.StageNote(record.TopicTradeText, uuid)
 		e.StageNote(record.TopicData, base64.StdEncoding.EncodeToString([]byte(data)))
 		if !e.EndEntry() {

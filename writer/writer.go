@@ -59,6 +59,7 @@ type Writer struct {
 	now      func() int64
 	err      error // why stopped is closed
 	endings  endings
+	gate     gate
 	answered atomic.Uint64 // see NoteAnswer; written with mu held
 
 	longNames map[record.Symbol]string
@@ -187,6 +188,7 @@ func (w *Writer) prepare(sequence uint64, at int64, entries Entries) (int64, err
 	default:
 		w.begin(w.outbox.Upcoming(), entries.Len)
 		w.repeats, w.imports = sequence <= w.sequence, engine.IsForImports(w.engineName.Name)
+		w.isEarlier = !w.gate.isOpen
 		err = entries.Stage(&w.Encoder)
 		if err == nil {
 			err = w.stageLabels()
@@ -225,6 +227,7 @@ func (w *Writer) commit(sequence uint64, at int64, marked bool) error {
 		}
 		s.seq++
 		r.Seq, r.Time = s.seq, at
+		w.gate.wasPassed = w.gate.wasPassed || r.Type.HasEarlierForm()
 		if r.Type == record.TypeDelisting {
 			w.retire(s, r.Delisting())
 		}

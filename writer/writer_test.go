@@ -93,7 +93,7 @@ func wantTrades(t *testing.T, w *Writer, want ...uint64) {
 	var got []uint64
 	_, err := history.Of(writer.Inside(w).Recorder().Client()).Follow(0).Read(t.Context(), func(tx history.Transactions) error {
 		for _, r := range tx.Records {
-			if r.Type == record.TypeTradeExecuted {
+			if r.Type.PresentType() == record.TypeEngineTrade {
 				got = append(got, r.TradeExecuted().TradeID)
 			}
 		}

@@ -134,7 +134,7 @@ func (f *typesFlag) set() (map[record.Type]bool, error) {
 		record.TypeOrderAmend: record.TypeDecimalAmend, record.TypeOrderCancel: record.TypeDecimalCancel,
 	} {
 		if only[general] {
-			only[foreign] = true
+			only[foreign], only[foreign.PresentType()] = true, true
 		}
 	}
 	return only, nil

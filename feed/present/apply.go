@@ -54,7 +54,7 @@ func (t *applying) apply(i int) error {
 		return t.order(i)
 	}
 	switch r.Type {
-	case record.TypeTradeExecuted, record.TypeDecimalTrade:
+	case record.TypeTradeExecuted, record.TypeDecimalTrade, record.TypeEngineTrade:
 		return t.trade(i)
 	case record.TypeAccountUpdate, record.TypeDeposit, record.TypeWithdraw, record.TypeCashAdjusted:
 		return t.hold(i)
@@ -231,9 +231,13 @@ func (t *applying) trade(i int) error {
 		t.relabel(b, trade.TakerOrderID, record.TopicTakerOrderText)
 	}
 	c := change{step: fill, entry: Entry{book: b, GlobalSeq: r.GlobalSeq}, display: unstated}
-	if r.Type == record.TypeDecimalTrade {
+	switch r.Type {
+	case record.TypeEngineTrade:
+		n := r.EngineTrade().Numbers()
+		c.price, c.size, c.inLots = fixedOfNumber(n.Price), fixedOfNumber(n.Quantity), n.Unit != 0
+	case record.TypeDecimalTrade:
 		c.price, c.size = fixedOfNumber(r.DecimalTrade().Price()), fixedOfNumber(r.DecimalTrade().Quantity())
-	} else {
+	default:
 		c.price, c.size, c.inLots = b.price(trade.Price, r.GlobalSeq), fixedOf(trade.Volume, 0), true
 	}
 	fillOf := func(role feedpb.Found_Role, order, account uint64) {
@@ -253,6 +257,7 @@ func (t *applying) trade(i int) error {
 var steps = [...]step{
 	record.TypeOrderInsert: insert, record.TypeOrderTriggered: trigger, record.TypeOrderAmend: amend, record.TypeOrderCancel: cancel,
 	record.TypeDecimalOrder: insert, record.TypeDecimalTrigger: trigger, record.TypeDecimalAmend: amend, record.TypeDecimalCancel: cancel,
+	record.TypeEngineOrder: insert, record.TypeEngineTrigger: trigger, record.TypeEngineAmend: amend, record.TypeEngineCancel: cancel,
 }
 
 func (t *applying) order(i int) error {

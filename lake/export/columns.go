@@ -55,3 +55,31 @@ func (x *Exporter) addColumns(ctx context.Context, t *tables.Table, derived bool
 	}
 	return nil
 }
+
+var errNewColumns = errors.New("they were added just now")
+
+// addDerived returns why a table cannot get its derived columns.
+func (x *Exporter) addDerived(ctx context.Context, t *tables.Table, loaded *table.Table) error {
+	_, err := x.Lake.AddColumns(ctx, t, loaded, schemaFor(t, loaded, true))
+	return err
+}
+
+// renameEvent precedes the first trade with its own fees; see warehouse.Lake.RenameEvent.
+func (x *Exporter) renameEvent(ctx context.Context) error {
+	if !x.forms.HasOwnFees || x.hasRenamed {
+		return nil
+	}
+	delete(x.tables, tables.AssetEntries)
+	err := x.repeat(ctx, tables.AssetEntries, func(ctx context.Context) (bool, error) {
+		loaded, err := x.make(ctx, tables.AssetEntries)
+		if err == nil {
+			err = x.Lake.RenameEvent(ctx, loaded)
+		}
+		return err == nil, err
+	})
+	if err != nil {
+		return fmt.Errorf("rename the column event of table %s: %w", tables.AssetEntries.Name, err)
+	}
+	x.hasRenamed = true
+	return nil
+}

@@ -83,7 +83,11 @@ func (e *engine) exportTrades(at time.Time, instruments ...string) (want []strin
 	for _, name := range instruments {
 		trade := bareTrade(name, 0)
 		trade.IDText = fmt.Sprint(name, e.writer.Sequence())
-		trades, want = append(trades, trade), append(want, bareFees+" trade_text="+trade.IDText)
+		derived := bareFees + " trade_text=" + trade.IDText
+		if len(trades) == 0 { // with fields, its texts have a row of their own
+			trade.Fields, derived = ch.FieldsOf(map[string]string{"k": "v"}), derived+` fields={"k":"v"}`
+		}
+		trades, want = append(trades, trade), append(want, derived)
 	}
 	must(0, e.writer.PublishAt(e.writer.Sequence()+1, at, trades...))
 	must(0, e.writer.WaitDurable(e.Context()))

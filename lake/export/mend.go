@@ -367,6 +367,9 @@ func (f *refill) write(ctx context.Context, follower *history.Follower, batch *t
 		groups[i].Records = slices.DeleteFunc(slices.Clone(groups[i].Records), func(r *record.Record) bool { return r.GlobalSeq > last || has.Has(r.GlobalSeq) })
 	}
 	loaded := f.repair.Table
+	if lacksColumns(f.t, loaded, true) && tables.HasOwnValues(groups) {
+		return f.x.bounded(ctx, func(ctx context.Context) error { return cmp.Or(f.x.addDerived(ctx, f.t, loaded), errRemade) })
+	}
 	money, err := warehouse.Money(loaded)
 	if err != nil {
 		return err

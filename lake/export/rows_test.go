@@ -90,7 +90,7 @@ func (e *engine) derived(t *tables.Table) string {
 			}
 			var shown []string
 			for _, v := range all[i][t.Schema(2).NumFields():] {
-				if field := fields[v.Column()]; !v.IsNull() && field.Name != tables.FinishedColumn {
+				if field := fields[v.Column()]; !v.IsNull() && field.Name != tables.FinishedColumn && slices.Contains(t.Derived(), field.Name) {
 					shown = append(shown, field.Name+"="+show(field.Type, v))
 				}
 			}
@@ -277,7 +277,8 @@ func (e *engine) publishTexts(n int) (want []string) {
 	for range n {
 		trade := bareTrade("A", 0)
 		trade.IDText = fmt.Sprint("t", e.writer.Sequence(), ".", len(trades))
-		trades, want = append(trades, trade), append(want, bareFees+" trade_text="+trade.IDText)
+		trade.Fields = ch.FieldsOf(map[string]string{"k": "v"}) // so its texts have a row of their own
+		trades, want = append(trades, trade), append(want, bareFees+" trade_text="+trade.IDText+` fields={"k":"v"}`)
 	}
 	e.publish(trades...)
 	return want

@@ -67,6 +67,8 @@ func (s *search) details(ctx context.Context, events []record.Record) (all []rec
 		switch r := &events[i]; {
 		case r.IsNote():
 			open[r.GlobalSeq], before, after = true, max(before, uint64(r.Note().Before)), max(after, uint64(r.Note().After))
+		case len(s.ownTexts[r.GlobalSeq]) > 0: // then it has no other details
+			all = append(all, s.ownTexts[r.GlobalSeq]...)
 		case r.Flags&record.FlagLast == 0 && !s.IsExchange:
 			open[r.GlobalSeq] = true
 		}

@@ -17,6 +17,9 @@ type reading struct {
 	*listing
 	files   *openFiles
 	through uint64 // later rows do not count
+
+	// ownTexts has the texts that were restored with the rows of their events, by the global sequence number of the event.
+	ownTexts map[uint64][]record.Record
 }
 
 // source says where in one table some records are.
@@ -106,7 +109,7 @@ func (r *reading) records(ctx context.Context, s *scan, keeps func(tables.Hit) b
 	return r.restore(ctx, places)
 }
 
-// restore returns the records at some places, the oldest first.
+// restore returns the records at some places, the oldest first. It keeps their own texts for details.
 func (r *reading) restore(ctx context.Context, places []place) (all []record.Record, _ error) {
 	rows := map[*warehouse.File][]int64{}
 	for _, p := range places {
@@ -116,7 +119,7 @@ func (r *reading) restore(ctx context.Context, places []place) (all []record.Rec
 		slices.Sort(wanted)
 		err := r.files.use(ctx, r.Lake, *f, func(in *tables.Searchable) error {
 			rs, err := in.Pick(wanted)
-			all = append(all, rs...)
+			all = append(all, r.withoutOwnTexts(f.Table(), rs)...)
 			return err
 		})
 		if err != nil {
@@ -125,6 +128,25 @@ func (r *reading) restore(ctx context.Context, places []place) (all []record.Rec
 	}
 	slices.SortFunc(all, func(a, b record.Record) int { return cmp.Compare(a.GlobalSeq, b.GlobalSeq) })
 	return all, nil
+}
+
+// withoutOwnTexts takes the records of some rows of a table, in their order.
+func (r *reading) withoutOwnTexts(t *tables.Table, rs []record.Record) (rows []record.Record) {
+	if t.OwnValues() == nil {
+		return rs
+	}
+	if r.ownTexts == nil {
+		r.ownTexts = make(map[uint64][]record.Record)
+	}
+	for i := 0; i < len(rs); {
+		event, end := rs[i], i+1
+		for end < len(rs) && rs[end].IsDetailOf(event.GlobalSeq) {
+			end++
+		}
+		rows, r.ownTexts[event.GlobalSeq] = append(rows, event), rs[i+1:end]
+		i = end
+	}
+	return rows
 }
 
 // near returns the scan.overlaps of the positions from some before to some after any of several others.

@@ -42,14 +42,21 @@ var asSentColumns = map[*tables.Table][]string{
 // underived returns the columns that are read of a table's files, whether or not they are finished.
 func (c *cut) underived(t *tables.Table) []string {
 	columns := columnsOf[t]
-	if c.facts.asSent {
+	readsTagged := t == tables.PackedTexts && c.mayHaveTagged()
+	if c.facts.asSent || readsTagged {
 		columns = slices.Concat(columns, asSentColumns[t])
+	}
+	if c.facts.forms.HasOneForm && t.Has(tables.LastSeqColumn) {
+		columns = append(slices.Clip(columns), tables.LastSeqColumn)
 	}
 	if c.facts.foreign && t == tables.OrderEvents {
 		columns = append(slices.Clip(columns), statesZero)
 	}
 	return columns
 }
+
+// mayHaveTagged reports whether a row of packed_texts may be a record.TaggedTexts.
+func (c *cut) mayHaveTagged() bool { return c.facts.asSent || c.facts.forms.HasOneForm }
 
 // derivedColumns holds the names of the further columns that SQL shows of another engine's finished files.
 var derivedColumns = func() map[*tables.Table][]string {

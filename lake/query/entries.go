@@ -1,10 +1,12 @@
 package query
 
-// The table asset_entries also stores what nobody has sent as an entry: the fees of trades, and the importer's list of its files.
+// The table asset_entries also stores what nobody has sent as an entry: the fees of some trades, and the importer's list of its files.
 
 import (
 	"fmt"
+	"slices"
 
+	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
@@ -37,7 +39,7 @@ func hasNoSentEntries(f *warehouse.File) bool {
 
 // feeFacts is what is known of the fees of another engine's trades.
 type feeFacts struct {
-	mayLack               bool   // a trade has marks, or a fee without an entry of its own
+	mayLack               bool   // a trade has marks, or a fee that names no asset
 	firstAsset, lastAsset string // bound the assets of the others; empty while there are none
 }
 
@@ -57,11 +59,39 @@ func (k *feeFacts) addBounds(f *warehouse.File) {
 	}
 }
 
-func (k *feeFacts) addTrade(details *record.Details) {
-	isNamed := func(fee *record.AssetEntry) bool {
-		return fee != nil && fee.Amount != 0 && fee.Asset.String() != record.NoCurrency
+func (k *feeFacts) addTrade(r *record.Record, details *record.Details) {
+	var n record.TradeNumbers
+	if r.Type.IsEngineTrade() {
+		n = r.EngineTrade().Numbers()
 	}
-	k.mayLack = k.mayLack || details.Marks() != 0 || !isNamed(details.MakerFee) || !isNamed(details.TakerFee)
+	isNamed := func(fee record.TradeFee, entry *record.AssetEntry) bool {
+		if entry != nil {
+			fee.Asset, fee.Units = entry.Asset, entry.Amount
+		}
+		return fee.Units != 0 && fee.Asset != noCurrency
+	}
+	k.mayLack = k.mayLack || details.Marks() != 0 || !isNamed(n.MakerFee, details.MakerFee) || !isNamed(n.TakerFee, details.TakerFee)
+}
+
+var noCurrency = record.MustSymbol(record.NoCurrency)
+
+// storedFees refuses a statement that may add up the fees in stored.asset_entries, once most fees have no row there.
+func (k comparisonCheck) storedFees(tokens []sqltext.Token) error {
+	lacksSome := slices.ContainsFunc(k.seen, func(c *cut) bool { return c.facts.forms.HasOwnFees })
+	if !lacksSome || !slices.Contains(k.words, storedName(tables.AssetEntries)) {
+		return nil
+	}
+	var asksForFees, leavesThemOut bool
+	for _, c := range comparisonsOf(tokens, func(name string) bool { return name == "event" }) {
+		isAboutFees := slices.ContainsFunc(c.words(k.args), func(word string) bool { return c.means(word, "maker-fee") || c.means(word, "taker-fee") })
+		asksForFees = asksForFees || isAboutFees && !c.isNegated
+		leavesThemOut = leavesThemOut || isAboutFees == c.isNegated
+	}
+	readsAmounts := slices.Contains(k.words, "amount") || slices.Contains(k.words, "amount_units")
+	if mayAddThem := readsAmounts && !leavesThemOut; asksForFees || mayAddThem {
+		return refuse("stored.asset_entries lacks most fees, which lie in the rows of their trades", feesAdvice+" For the other entries, add: event NOT LIKE '%fee'.")
+	}
+	return nil
 }
 
 // statesAllFees reports whether each trade has both fees in a named asset. Their columns are then shown as they are stored.

@@ -35,9 +35,10 @@ type facts struct {
 	ids          idFacts
 	fees         feeFacts
 
-	foreign       bool            // another engine than our exchange has written the records
-	currency      string          // of the accounts
-	assets, units bool            // the tables asset_entries and price_units have rows
+	foreign       bool   // another engine than our exchange has written the records
+	currency      string // of the accounts
+	assets, units bool   // the tables asset_entries and price_units have rows
+	forms         tables.Forms
 	asSent        bool            // some records are of feature.AsSent
 	hasVolumes    bool            // some trade or order has ticks and lots
 	stated        tables.Decimals // of their numbers
@@ -81,6 +82,7 @@ func (k *facts) add(other *facts) {
 	k.fees.add(other.fees)
 	maps.Copy(k.pairs, other.pairs)
 	k.stated.Add(other.stated)
+	k.forms.Add(other.forms)
 	k.quotesErr, k.daysErr = cmp.Or(k.quotesErr, other.quotesErr), cmp.Or(k.daysErr, other.daysErr)
 	k.milestones = append(k.milestones, other.milestones...)
 	maps.Copy(k.quotes, other.quotes)
@@ -112,13 +114,18 @@ func (k *facts) addDay(d settledDay, isDaily bool) {
 }
 
 func (k *facts) addRecord(r *record.Record) {
+	k.forms.Learn(r)
+	if r.Type.HasEarlierForm() { // its row has the columns of that form
+		earlier := r.InEarlierForm()
+		r = &earlier
+	}
 	var ids [record.MaxIDs]record.ID
 	for _, id := range ids[:r.IDs(&ids)] {
 		if int64(id.Value) < 0 && r.Type != record.TypeHistoryCut {
 			k.large[id.Kind] = true
 		}
 	}
-	if feature.Of(r) >= feature.AsSent {
+	if feature.Of(r) >= feature.AsSent && !r.Type.IsTexts() { // addTransactions judges texts
 		k.addAsSent(r)
 	}
 	k.hasVolumes = k.hasVolumes || isInLots(r)
@@ -273,7 +280,7 @@ func magnitudeMax(f *warehouse.File, column string) uint64 {
 // learn sets the facts of a lake. It reads few files, and each only once.
 func (cl *cluster) learn(ctx context.Context, s *lakeState, head warehouse.State) error {
 	s.facts, s.read = newFacts(), make(map[string]*facts)
-	s.facts.asSent, s.facts.stated = head.Level >= feature.AsSent, head.Decimals
+	s.facts.asSent, s.facts.stated, s.facts.forms = head.Level >= feature.AsSent, head.Decimals, head.Forms
 	for t, index := range s.files {
 		untold := slices.DeleteFunc(slices.Clone(index.Manifests), func(m *warehouse.Manifest) bool { return s.facts.addSummary(t, m) })
 		for f, err := range untold.Each(ctx, nil) {
@@ -317,6 +324,9 @@ func (cl *cluster) factsOf(ctx context.Context, t *tables.Table, f *warehouse.Fi
 		return nil
 	})
 }
+
+// namesAssets reports whether some amount has a named asset.
+func (k *facts) namesAssets() bool { return k.assets || k.forms.HasOwnFees }
 
 // priceDecimals returns the decimals with which prices are shown. The files have room for more.
 func (k *facts) priceDecimals() int {

@@ -26,7 +26,18 @@ func (c *cut) foreignColumns(t *tables.Table, key string) (columns []string) {
 			columns = append(columns, withName(c.shownOwn(name), name))
 		}
 	}
+	if t.Has(tables.LastSeqColumn) {
+		columns = append(columns, c.shownLast()+" AS "+tables.LastSeqColumn)
+	}
 	return columns
+}
+
+// shownLast returns the global sequence number of a row's last record.
+func (c *cut) shownLast() string {
+	if !c.facts.forms.HasOneForm {
+		return "global_seq"
+	}
+	return "coalesce(" + tables.LastSeqColumn + ", global_seq)"
 }
 
 var ownTypes = map[string]string{"account_text": "VARCHAR", "data": "BLOB", "fields": "VARCHAR"}

@@ -21,9 +21,9 @@ SELECT sequence, time, first_global_seq, global_seq AS last_global_seq FROM (
   SELECT *, counted + last_value(mark - counted IGNORE NULLS) OVER (ORDER BY global_seq) AS sequence FROM (
     SELECT *, row_number() OVER w AS counted, lag(global_seq, 1, 0) OVER w + 1 AS first_global_seq FROM (
       SELECT time, global_seq, if(event = 'sequence', CAST(reference AS BIGINT), NULL) AS mark FROM temp.main.stored_cash_movements WHERE transaction_end
-      UNION ALL SELECT time, global_seq, NULL FROM temp.main.stored_trades WHERE transaction_end
-      UNION ALL SELECT time, global_seq, NULL FROM temp.main.stored_busts WHERE transaction_end
-      UNION ALL SELECT time, global_seq, NULL FROM temp.main.stored_order_events WHERE transaction_end
+      UNION ALL SELECT time, last_global_seq, NULL FROM temp.main.stored_trades WHERE transaction_end
+      UNION ALL SELECT time, last_global_seq, NULL FROM temp.main.stored_busts WHERE transaction_end
+      UNION ALL SELECT time, last_global_seq, NULL FROM temp.main.stored_order_events WHERE transaction_end
       UNION ALL SELECT time, global_seq, NULL FROM temp.main.stored_order_names WHERE transaction_end
       UNION ALL SELECT time, global_seq, NULL FROM temp.main.stored_packed_texts WHERE transaction_end
       UNION ALL SELECT time, global_seq, NULL FROM temp.main.stored_account_updates WHERE transaction_end

@@ -32,17 +32,19 @@ func (c comparison) storedEvent(args []*string) string {
 		return ""
 	}
 	for _, word := range c.words(args) {
-		means := func(event string) bool {
-			isLike, _ := path.Match(strings.NewReplacer("%", "*", "_", "?").Replace(word), event)
-			return word == event || c.isPattern && isLike
-		}
 		for _, event := range slices.Sorted(maps.Keys(storedEvents)) {
-			if means(event) && !means(cmp.Or(renamedEvents[event], "trade")) {
+			if c.means(word, event) && !c.means(word, cmp.Or(renamedEvents[event], "trade")) {
 				return event
 			}
 		}
 	}
 	return ""
+}
+
+// means reports whether one of the comparison's words matches an event.
+func (c comparison) means(word, event string) bool {
+	isLike, _ := path.Match(strings.NewReplacer("%", "*", "_", "?").Replace(word), event)
+	return word == event || c.isPattern && isLike
 }
 
 // lotsByDay are the columns that only our exchange fills.
@@ -53,7 +55,7 @@ const lotsAdvice = "The columns long and short have the position."
 // goneForms refuses what would silently find nothing in public.
 func (k comparisonCheck) goneForms(tokens []sqltext.Token) error {
 	if k.readsStored {
-		return nil
+		return k.storedFees(tokens)
 	}
 	for _, c := range comparisonsOf(tokens, func(name string) bool { return name == "event" || name == "instrument" }) {
 		text, _ := c.text(k.args)

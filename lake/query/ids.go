@@ -12,6 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/record/clientid"
+	"github.com/countinghouse/countinghouse/record/feature"
 )
 
 // idKind is a kind of id. All columns of a kind have one type, so that they can be joined.
@@ -136,6 +137,7 @@ func (k *idFacts) add(other idFacts) {
 
 // addTransactions learns from whole transactions.
 func (k *facts) addTransactions(records []*record.Record) error {
+	k.asSent = k.asSent || tables.LevelOf(records) >= feature.AsSent
 	var details record.Details
 	for at, r := range records {
 		k.ids.hasLongClients = k.ids.hasLongClients || isClientText(r)
@@ -147,7 +149,7 @@ func (k *facts) addTransactions(records []*record.Record) error {
 			return err
 		}
 		if t == tables.Trades {
-			k.fees.addTrade(&details)
+			k.fees.addTrade(r, &details)
 		}
 		for i, column := range shownIDs {
 			if column.table != t {

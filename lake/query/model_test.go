@@ -932,15 +932,15 @@ func (m *model) storedAnswers(middle time.Time) map[string][]row {
 	const stored = "select * exclude (global_seq, seq, transaction_end"
 	end := m.end()
 	answers := map[string][]row{
-		stored + ", price_ticks) from stored.trades":                                      m.of(end, "trades"),
-		stored + ", price_ticks) from stored.trades where time <= " + quote(show(middle)): m.of(middle, "trades"),
-		stored + ", price_ticks, old_price_ticks) from stored.order_events":               m.of(end, "order_events"),
-		stored + ") from stored.account_updates":                                          m.of(end, "account_updates"),
-		stored + ") from stored.cash_movements where event <> 'sequence'":                 m.of(end, "cash_movements"),
-		"select distinct pooled_limit from stored.terms":                                  {{"pooled_limit": false}},
+		stored + ", last_global_seq, price_ticks) from stored.trades":                                      m.of(end, "trades"),
+		stored + ", last_global_seq, price_ticks) from stored.trades where time <= " + quote(show(middle)): m.of(middle, "trades"),
+		stored + ", last_global_seq, price_ticks, old_price_ticks) from stored.order_events":               m.of(end, "order_events"),
+		stored + ") from stored.account_updates":                                                           m.of(end, "account_updates"),
+		stored + ") from stored.cash_movements where event <> 'sequence'":                                  m.of(end, "cash_movements"),
+		"select distinct pooled_limit from stored.terms":                                                   {{"pooled_limit": false}},
 	}
 	if m.details {
-		answers[stored+", price_ticks) from stored.busts"] = m.of(end, "busts")
+		answers[stored+", last_global_seq, price_ticks) from stored.busts"] = m.of(end, "busts")
 		answers[stored+", event_global_seq, amount_units, amount_decimals, locked_units, locked_decimals) from stored.asset_entries where event not like '%fee'"] = m.of(end, "asset_entries")
 	}
 	return answers

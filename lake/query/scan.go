@@ -51,12 +51,15 @@ func (r *reading) source(t *tables.Table) *source {
 }
 
 // storedColumns returns the columns that are read of a table's files. The derived ones come last.
-func (c *cut) storedColumns(t *tables.Table) (columns []Column) {
+func (c *cut) storedColumns(t *tables.Table) []Column {
+	return c.columnsNamed(t, slices.Concat(c.underived(t), c.derived(t)))
+}
+
+func (c *cut) columnsNamed(t *tables.Table, read []string) (columns []Column) {
 	schema := t.FinishedSchema(c.money[t])
 	if c.wide[t] {
 		schema = tables.MoneyAs(tables.WideDigits, schema)
 	}
-	read := slices.Concat(c.underived(t), c.derived(t))
 	for _, f := range schema.Fields() {
 		if slices.Contains(read, f.Name) {
 			columns = append(columns, Column{f.Name, storedType(f.Type)})
@@ -163,8 +166,8 @@ func (s *scan) joins(p part) bool {
 
 // storedRows returns the query for some columns of the rows in a part that meet a condition.
 func (s *scan) storedRows(p part, columns []string, where string) string {
-	read := slices.DeleteFunc(slices.Clone(s.columns), func(c Column) bool { return !slices.Contains(columns, c.Name) })
 	c, file := s.reading.cut, []warehouse.File{*p.file}
+	read := c.columnsNamed(s.table, columns)
 	return fmt.Sprintf("SELECT %s FROM %s WHERE global_seq BETWEEN %d AND %d AND (%s) AND %s",
 		nameList(columns), c.readParquet(s.table, read, c.of.paths(file), file), p.first, p.last, where, cmp.Or(s.times, "true"))
 }

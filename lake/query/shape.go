@@ -91,7 +91,7 @@ func (s shape) For(view string) viewShape { return viewShape{s, view} }
 func (c *cut) shape() shape {
 	k := c.facts
 	s := shape{
-		Common: c.of.prefix != "", Continues: c.mayRepeat(), Foreign: k.foreign, Currency: quote(k.currency), Assets: k.foreign && k.assets, Units: k.units,
+		Common: c.of.prefix != "", Continues: c.mayRepeat(), Foreign: k.foreign, Currency: quote(k.currency), Assets: k.foreign && k.namesAssets(), Units: k.units,
 		Busts: k.lastBust > 0, LateLots: c.lots.anyLate,
 		WideLots: overflows(k.lotsMax, c.through), WideTurnover: overflows(k.lotsMax, k.ticksMax), idShape: c.ids,
 	}

@@ -52,7 +52,11 @@ type join struct {
 func (a *aside) joined(p part, events string, derived []string) string {
 	j, columns := join{aside: a, part: p}, []string{"e.*"}
 	for _, name := range derived {
-		columns = append(columns, j.value(name)+` AS "`+name+`"`)
+		value := j.value(name)
+		if slices.Contains(a.reading.cut.ownValues(p.file.Table()), name) {
+			value = fmt.Sprintf("coalesce(e.%s, %s)", ownPrefix+name, value)
+		}
+		columns = append(columns, value+` AS "`+name+`"`)
 	}
 	return fmt.Sprintf("WITH e AS MATERIALIZED (%s) SELECT %s FROM e%s", events, strings.Join(columns, ", "), j.textsJoin()+j.packedJoin()+j.feesJoin()+j.lotsJoin()+j.unitsJoin())
 }
@@ -129,7 +133,7 @@ func (j *join) packedJoin() string {
 		return ""
 	}
 	piece := "hex(packed)"
-	if j.reading.cut.facts.asSent {
+	if j.reading.cut.mayHaveTagged() {
 		piece = fmt.Sprintf("if(tagged, '%s', '') || %s", taggedMark, piece)
 	}
 	return fmt.Sprintf(` LEFT JOIN (SELECT event_global_seq AS packed_for, string_agg(%s, ',') AS pieces FROM %s
@@ -251,10 +255,38 @@ func (p part) split(rows int64) (parts []part) {
 
 // unfinishedRows returns the query for a part's rows that meet the scan's conditions, with the derived columns that it needs.
 func (s *scan) unfinishedRows(a *aside, p part) string {
-	where, released := cmp.Or(s.where, "true"), s.reading.cut.underived(s.table)
-	events := s.storedRows(p, released, where)
+	where, names := cmp.Or(s.where, "true"), slices.Clone(s.reading.cut.underived(s.table))
+	for _, name := range s.reading.cut.ownValues(s.table) {
+		names = append(names, ownPrefix+name)
+	}
+	events := s.eventRows(p, where)
 	if compared := s.derivedIn(where); len(compared) > 0 { // only the rows that pass get the other columns
-		events = fmt.Sprintf("SELECT %s FROM (%s) WHERE %s", nameList(released), a.joined(p, s.storedRows(p, released, "true"), compared), where)
+		events = fmt.Sprintf("SELECT %s FROM (%s) WHERE %s", nameList(names), a.joined(p, s.eventRows(p, "true"), compared), where)
 	}
 	return a.joined(p, events, s.derived)
+}
+
+// ownPrefix begins the name under which a join has a row's own value; see tables.Table.OwnValues.
+const ownPrefix = "own_"
+
+func (c *cut) ownValues(t *tables.Table) []string {
+	if !c.facts.forms.HasOneForm {
+		return nil
+	}
+	return t.OwnValues()
+}
+
+// eventRows returns the query for what a join reads of a part's own file.
+func (s *scan) eventRows(p part, where string) string {
+	released, own := s.reading.cut.underived(s.table), s.reading.cut.ownValues(s.table)
+	if len(own) == 0 {
+		return s.storedRows(p, released, where)
+	}
+	columns := []string{nameList(released)}
+	for _, name := range own {
+		columns = append(columns, fmt.Sprintf(`"%s" AS %s`, name, ownPrefix+name))
+	}
+	// A file with the newest of these, tables.LastSeqColumn, has the others too; see readParquet.
+	read := slices.Concat(released, own)
+	return fmt.Sprintf("SELECT %s FROM (%s)", strings.Join(columns, ", "), s.storedRows(p, read, where))
 }

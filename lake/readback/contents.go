@@ -266,7 +266,7 @@ func (c *Contents) closestCut(ctx context.Context, through uint64, by int64) (cu
 			}
 			return tables.SearchPlaces(in, in.Bytes, isCloser, func(p *tables.Place) {
 				if p.TransactionEnd {
-					take(uint64(p.GlobalSeq), p.Instrument, p.TimeNS)
+					take(p.Last(), p.Instrument, p.TimeNS)
 				}
 			})
 		})
@@ -285,7 +285,7 @@ func (c *Contents) count(ctx context.Context, through uint64) (n uint64, err err
 	var straddling warehouse.Manifests
 	for _, m := range c.all {
 		if m.Last <= through {
-			n += uint64(m.Rows)
+			n += uint64(m.Records)
 		} else {
 			straddling = append(straddling, m)
 		}
@@ -295,12 +295,12 @@ func (c *Contents) count(ctx context.Context, through uint64) (n uint64, err err
 			return 0, err
 		}
 		if f.Last <= through {
-			n += uint64(f.Rows)
+			n += uint64(f.Records)
 			continue
 		}
 		if err := c.open(ctx, f, func(in *warehouse.Opened) error {
-			rows, err := tables.CountThrough(in, in.Bytes, through)
-			n += rows
+			records, err := tables.CountThrough(in, in.Bytes, through)
+			n += records
 			return err
 		}); err != nil {
 			return 0, err

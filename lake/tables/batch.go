@@ -2,6 +2,7 @@ package tables
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -20,7 +21,11 @@ type Batch struct {
 	runs           map[record.Symbol]*runsByType // an index of rows
 	units          map[record.Symbol][]unit
 	details        *Details // nil unless Finish was called
+	repacker       repacker
 }
+
+// noRows stands for a table in Batch.rows. It has the texts that are own values of their events.
+var noRows = new(Table)
 
 // run holds the records of one table and instrument, in the order of seq.
 type run struct{ records []*record.Record }
@@ -32,7 +37,10 @@ type unit struct {
 }
 
 // runsByType has one instrument's runs, by record type. So an event and its details need one lookup.
-type runsByType [len(byType)]*run
+type runsByType struct {
+	of  [len(byType)]*run
+	own *run // see noRows
+}
 
 const nanosPerDay = int64(24 * time.Hour)
 
@@ -68,7 +76,8 @@ func (b *Batch) Add(records []*record.Record, voids int) {
 	}
 	end := 0 // of the last transaction with a PriceUnit
 	var runs *runsByType
-	for i, r := range records {
+	for i := 0; i < len(records); i++ {
+		r := records[i]
 		if i < voids {
 			void := b.run(Voids, r.Instrument)
 			void.records = append(void.records, r)
@@ -83,10 +92,17 @@ func (b *Batch) Add(records []*record.Record, voids int) {
 		if runs == nil || r.Instrument != records[i-1].Instrument {
 			runs = b.runsOf(r.Instrument)
 		}
-		if runs[r.Type] == nil {
-			runs[r.Type] = b.run(Of(r.Type), r.Instrument)
+		if runs.of[r.Type] == nil {
+			runs.of[r.Type] = b.run(Of(r.Type), r.Instrument)
 		}
-		runs[r.Type].records = append(runs[r.Type].records, r)
+		runs.of[r.Type].records = append(runs.of[r.Type].records, r)
+		if own := b.repacker.countOwn(r, records[i+1:]); own > 0 {
+			if runs.own == nil {
+				runs.own = b.run(noRows, r.Instrument)
+			}
+			runs.own.records = append(runs.own.records, records[i+1:][:own]...)
+			i += own
+		}
 	}
 	b.Records += len(records)
 	b.Last = records[len(records)-1]
@@ -156,6 +172,9 @@ func (b *Batch) Groups(t *Table, after uint64, scale func(record.Symbol) (Scale,
 		if first == len(r.records) {
 			continue
 		}
+		if t == PackedTexts && slices.ContainsFunc(r.records[first:], isUUIDs) {
+			return nil, fmt.Errorf("%w: %s has a record of UUIDs that follows no trade", record.ErrCorrupt, sym)
+		}
 		s, err := scale(sym)
 		if err != nil {
 			return nil, err
@@ -165,6 +184,9 @@ func (b *Batch) Groups(t *Table, after uint64, scale func(record.Symbol) (Scale,
 	slices.SortStableFunc(out, func(a, b Group) int { return a.Records[0].Instrument.Compare(b.Records[0].Instrument) })
 	return out, nil
 }
+
+// isUUIDs reports whether a record can only be stored as own values.
+func isUUIDs(r *record.Record) bool { return r.Type == record.TypeTradeUUIDs }
 
 // appendGroups appends a group, split wherever the unit of its prices changes.
 func appendGroups(out []Group, g Group, units []unit) []Group {

@@ -17,8 +17,9 @@ type Details struct {
 	streams  map[record.Symbol]*streamDetails
 }
 
-// streamDetails holds one stream's records of order_names, packed_texts, asset_entries and price_units, each in the order of seq.
-type streamDetails struct{ names, packed, entries, units []*record.Record }
+// streamDetails holds one stream's records of order_names, packed_texts, asset_entries and price_units, and the texts that get
+// no rows. Each list is in the order of seq.
+type streamDetails struct{ names, packed, entries, units, own []*record.Record }
 
 // NewDetails returns details without records. currency is that of the accounts. lots must have all statements up to the
 // global sequence number through.
@@ -70,6 +71,9 @@ func (b *Batch) texts() *Details {
 	for sym, packed := range b.rows[PackedTexts] {
 		d.of(sym).packed = packed.records
 	}
+	for sym, own := range b.rows[noRows] {
+		d.of(sym).own = own.records
+	}
 	return d
 }
 
@@ -98,7 +102,7 @@ type cursor struct {
 	event      uint64
 	said       record.Details // about event
 	clientText string
-	feeAsset   string // the last that an entry has named
+	feeAsset   string // the last one
 	texts      wire.Texts
 	json       []byte // scratch space
 	err        error  // the first damaged detail
@@ -211,11 +215,16 @@ func (c *cursor) fee(named *record.AssetEntry, assetTopic record.Topic, minorUni
 	if len(asset) == 0 {
 		asset = bytes.TrimRight(named.Asset[:], "\x00")
 	}
-	if string(asset) != c.feeAsset {
-		c.feeAsset = c.texts.String(asset)
-	}
 	amount, _ := assetAmount(named.Amount, named.AmountHigh, named.Decimals)
-	return c.feeAsset, c.keep(amount)
+	return c.asset(asset), c.keep(amount)
+}
+
+// asset returns the name of a fee's asset.
+func (c *cursor) asset(name []byte) string {
+	if string(name) != c.feeAsset {
+		c.feeAsset = c.texts.String(name)
+	}
+	return c.feeAsset
 }
 
 func (c *cursor) inAssets(volume int64) inAssets {

@@ -1,9 +1,10 @@
 package tables
 
 // In the lake of a user's engine, an event's row is finished: after the columns of its own record, it has what other
-// records say about it. Those keep their own rows, and only they count when records are restored.
+// records say about it. Those keep their own rows, and only they count when records are restored; but see OneFormColumn.
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/apache/iceberg-go"
@@ -38,18 +39,13 @@ type inAssets struct {
 type finishedTrade struct {
 	trade
 	inAssets
-	MakerFeeAsset    string        `parquet:"maker_fee_asset,dict,optional"`
-	MakerFeeAmount   derivedAmount `parquet:"maker_fee_amount,decimal(18:38),optional"`
-	TakerFeeAsset    string        `parquet:"taker_fee_asset,dict,optional"`
-	TakerFeeAmount   derivedAmount `parquet:"taker_fee_amount,decimal(18:38),optional"`
-	TradeText        string        `parquet:"trade_text,optional"`
-	MakerOrderText   string        `parquet:"maker_order_text,optional"`
-	TakerOrderText   string        `parquet:"taker_order_text,optional"`
-	MakerAccountText string        `parquet:"maker_account_text,dict,optional"`
-	TakerAccountText string        `parquet:"taker_account_text,dict,optional"`
-	Data             []byte        `parquet:"data,optional"`
-	FinishedThrough  int64         `parquet:"finished_through,delta,optional"`
-	Fields           string        `parquet:"fields,dict,optional"`
+	tradeFees
+	tradeTexts
+	FinishedThrough int64  `parquet:"finished_through,delta,optional"`
+	Fields          string `parquet:"fields,dict,optional"`
+	oneForm
+	feeScales
+	span
 }
 
 func (t *finishedTrade) finish(c *cursor) {
@@ -58,12 +54,16 @@ func (t *finishedTrade) finish(c *cursor) {
 	if t.StatedQuantity != nil {
 		t.Quantity = t.StatedQuantity
 	}
-	t.MakerFeeAsset, t.MakerFeeAmount = c.fee(c.said.MakerFee, record.TopicAsset, t.MakerFee)
-	t.TakerFeeAsset, t.TakerFeeAmount = c.fee(c.said.TakerFee, record.TopicTakerAsset, t.TakerFee)
-	t.TradeText = c.text(record.TopicTradeText)
-	t.MakerOrderText, t.TakerOrderText = c.text(record.TopicMakerOrderText), c.text(record.TopicTakerOrderText)
-	t.MakerAccountText, t.TakerAccountText = c.text(record.TopicMakerAccountText), c.text(record.TopicTakerAccountText)
-	t.Data, t.Fields, t.FinishedThrough = c.data(), c.fields(), c.through
+	if t.MakerFeeScale == 0 {
+		t.MakerFeeAsset, t.MakerFeeAmount = c.fee(c.said.MakerFee, record.TopicAsset, t.MakerFee)
+	}
+	if t.TakerFeeScale == 0 {
+		t.TakerFeeAsset, t.TakerFeeAmount = c.fee(c.said.TakerFee, record.TopicTakerAsset, t.TakerFee)
+	}
+	if !t.hasOwnTexts() {
+		t.tradeTexts = c.tradeTexts()
+	}
+	t.Fields, t.FinishedThrough = c.fields(), c.through
 }
 
 type finishedBust struct{ finishedTrade }
@@ -73,27 +73,34 @@ func (b *finishedBust) recordType() (record.Type, error) { return b.bustType() }
 type finishedOrderEvent struct {
 	orderEvent
 	inAssets
-	OldPrice        derivedAmount `parquet:"old_price,dict,decimal(12:38),optional"`
-	OrderText       string        `parquet:"order_text,optional"`
-	ClientOrderText string        `parquet:"client_order_text,optional"`
-	AccountText     string        `parquet:"account_text,dict,optional"`
-	Data            []byte        `parquet:"data,optional"`
-	FinishedThrough int64         `parquet:"finished_through,delta,optional"`
-	Fields          string        `parquet:"fields,dict,optional"`
+	OldPrice derivedAmount `parquet:"old_price,dict,decimal(12:38),optional" own:"value"`
+	orderTexts
+	FinishedThrough int64  `parquet:"finished_through,delta,optional"`
+	Fields          string `parquet:"fields,dict,optional"`
+	oneForm
+	span
 }
 
 func (e *finishedOrderEvent) finish(c *cursor) {
 	c.moveTo(e.GlobalSeq)
-	e.inAssets, e.OldPrice = c.inAssets(e.Volume), nil
-	if e.Event == orderType[record.TypeOrderAmend] {
+	e.inAssets = c.inAssets(e.Volume)
+	switch {
+	case e.UnitSize != 0: // the old price is an own value
+	case e.StatedIn != "":
+		e.OldPrice = e.StatedOldPrice
+	case e.Event == orderType[record.TypeOrderAmend]:
 		e.OldPrice = c.price(orZero(e.OldPriceTicks)) // earlier releases store 0 as null
+	default:
+		e.OldPrice = nil
 	}
-	e.OrderText, e.ClientOrderText, e.AccountText = c.text(record.TopicOrderText), c.clientText, c.text(record.TopicAccountText)
-	e.Data, e.Fields, e.FinishedThrough = c.data(), c.fields(), c.through
+	if !e.hasOwnTexts() {
+		e.orderTexts = c.orderTexts()
+		e.ClientOrderText = cmp.Or(e.ClientOrderText, c.clientText)
+	}
+	e.Fields, e.FinishedThrough = c.fields(), c.through
 	if e.StatedIn == "" {
 		return
 	}
-	e.OldPrice, e.ClientOrderText = e.StatedOldPrice, c.text(record.TopicClientOrderText)
 	if e.StatedIn == inQuantity || e.StatedQuantity == nil {
 		e.Quantity = e.StatedQuantity
 	}
@@ -170,7 +177,9 @@ func finishedAs[R any, P interface {
 func (t *Table) Derived() (names []string) {
 	if t.finished != nil {
 		for _, f := range t.finished.fields[len(t.fields):] {
-			names = append(names, f.name)
+			if f.own != "mark" {
+				names = append(names, f.name)
+			}
 		}
 	}
 	return names
@@ -183,7 +192,7 @@ func (t *Table) Refilled() (names []string) {
 		return nil
 	}
 	for _, f := range t.finished.fields {
-		if f.refill || f.name == FinishedColumn {
+		if f.isRefilled() {
 			names = append(names, f.name)
 		}
 	}
@@ -198,24 +207,34 @@ func (t *Table) FinishedSchema(money int) *iceberg.Schema {
 	return t.finished.Schema(money)
 }
 
-// formOf returns the table with the derived columns if all files have them, and otherwise t.
+// lacksRefilled reports whether a file lacks a column without which no row of this form is finished.
+func (t *Table) lacksRefilled(f *parquet.File) bool {
+	return slices.ContainsFunc(t.fields, func(column field) bool {
+		_, has := f.Schema().Lookup(column.name)
+		return column.isRefilled() && !has
+	})
+}
+
+func (f *field) isRefilled() bool { return f.refill || f.name == FinishedColumn }
+
+// formOf returns the table with the derived columns if all files have them, or one needs them. Otherwise it returns t.
 func (t *Table) formOf(files ...*parquet.File) *Table {
-	lacksThem := func(f *parquet.File) bool {
-		return slices.ContainsFunc(t.Refilled(), func(name string) bool {
-			_, has := f.Schema().Lookup(name)
-			return !has
-		})
-	}
-	if t.finished == nil || len(files) == 0 || slices.ContainsFunc(files, lacksThem) {
+	switch {
+	case t.finished == nil, len(files) == 0:
+		return t
+	case slices.ContainsFunc(files, t.finished.lacksRefilled) && !slices.ContainsFunc(files, mayHaveOwnValues):
 		return t
 	}
 	return t.finished
 }
 
-// formFor returns the table with the derived columns if all groups have details, and otherwise t.
+// formFor returns the table with the derived columns if all groups have details, or one needs them. Otherwise it returns t.
 func (t *Table) formFor(groups []Group) *Table {
 	lacksThem := func(g Group) bool { return g.Details == nil }
-	if t.finished == nil || len(groups) == 0 || slices.ContainsFunc(groups, lacksThem) {
+	switch {
+	case t.finished == nil, len(groups) == 0:
+		return t
+	case slices.ContainsFunc(groups, lacksThem) && !HasOwnValues(groups):
 		return t
 	}
 	return t.finished

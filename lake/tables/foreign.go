@@ -37,7 +37,7 @@ func (u *priceUnit) restore(r *record.Record) error {
 	return nil
 }
 
-// packedTexts is a row of the table packed_texts. Queries find its texts in the derived columns of the event.
+// packedTexts is a row of the table packed_texts, for texts that are no own values of their event. Queries find its texts in the derived columns of the event.
 type packedTexts struct {
 	Head
 	EventGlobalSeq int64  `parquet:"event_global_seq,delta"`

@@ -39,13 +39,17 @@ func rowBefore(f *parquet.File, from int64, instrument string) (row int64, err e
 	return row, nil
 }
 
-// Place is a record's position in the history: its global sequence number, stream and time.
+// Place is a row's position in the history: its event's global sequence number, stream and time.
 type Place struct {
 	GlobalSeq      int64  `parquet:"global_seq"`
 	Instrument     string `parquet:"instrument"` // the stream's symbol
 	TimeNS         int64  `parquet:"time_ns"`
 	TransactionEnd bool   `parquet:"transaction_end"`
+	LastGlobalSeq  int64  `parquet:"last_global_seq,optional"` // see LastSeqColumn
 }
+
+// Last returns the global sequence number of the row's last record, which TransactionEnd is about.
+func (p *Place) Last() uint64 { return uint64(max(p.GlobalSeq, p.LastGlobalSeq)) }
 
 // ReadPlaces reads only the columns of Place, of a file of any table. A place is valid
 // only during the call of yield.
@@ -53,14 +57,14 @@ func ReadPlaces(r io.ReaderAt, size int64, yield func(*Place)) error {
 	return SearchPlaces(r, size, func(uint64) bool { return true }, yield)
 }
 
-// SearchPlaces is ReadPlaces, but may skip the rows whose global sequence numbers are not wanted.
+// SearchPlaces is ReadPlaces, but may skip the rows of which no record has a wanted global sequence number.
 func SearchPlaces(r io.ReaderAt, size int64, wants func(globalSeq uint64) bool, yield func(*Place)) error {
 	in, _, err := openReader[Place](r, size)
 	if err != nil {
 		return err
 	}
 	defer in.Close()
-	in.wants = wants
+	in.wants = func(event uint64) bool { return wants(event) || wants(event+1) || wants(event+ownRecordsMax) }
 	var names symbols
 	return in.each(func(p *Place) bool {
 		p.Instrument = names.of(p.Instrument)
@@ -73,11 +77,16 @@ type number struct {
 	GlobalSeq int64 `parquet:"global_seq"`
 }
 
-// CountThrough returns the number of a file's rows up to a global sequence number.
+type numbers struct {
+	GlobalSeq     int64 `parquet:"global_seq"`
+	LastGlobalSeq int64 `parquet:"last_global_seq,optional"`
+}
+
+// CountThrough returns the number of a file's records up to a global sequence number.
 func CountThrough(r io.ReaderAt, size int64, through uint64) (n uint64, err error) {
-	err = readColumns(r, size, func(row *number) bool {
-		if uint64(row.GlobalSeq) <= through {
-			n++
+	err = readColumns(r, size, func(row *numbers) bool {
+		if first := uint64(row.GlobalSeq); first <= through {
+			n += min(max(first, uint64(row.LastGlobalSeq)), through) - first + 1
 		}
 		return true
 	})

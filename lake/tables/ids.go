@@ -57,6 +57,7 @@ var fieldIDs = map[string]map[string]int{
 		"base":      20, "quote": 21, "quantity": 22, "maker_fee_asset": 23, "maker_fee_amount": 24, "taker_fee_asset": 25,
 		"taker_fee_amount": 26, "trade_text": 27, "maker_order_text": 28, "taker_order_text": 29, "maker_account_text": 30,
 		"taker_account_text": 31, "data": 32, "finished_through": 33, "stated_quantity": 101, "stated_lot": 102, "fields": 103, "marks": 201,
+		"one_form": 202, "unit_size": 203, "unit_decimals": 204, "maker_fee_scale": 205, "taker_fee_scale": 206, "last_global_seq": 207, "long_texts": 208,
 	},
 	"trades": {
 		"trade_id": 7, "price": 8, "price_ticks": 9, "volume": 10, "taker_side": 11, "maker_order_id": 12, "taker_order_id": 13,
@@ -65,6 +66,7 @@ var fieldIDs = map[string]map[string]int{
 		"base":      20, "quote": 21, "quantity": 22, "maker_fee_asset": 23, "maker_fee_amount": 24, "taker_fee_asset": 25,
 		"taker_fee_amount": 26, "trade_text": 27, "maker_order_text": 28, "taker_order_text": 29, "maker_account_text": 30,
 		"taker_account_text": 31, "data": 32, "finished_through": 33, "stated_quantity": 101, "stated_lot": 102, "fields": 103, "marks": 201,
+		"one_form": 202, "unit_size": 203, "unit_decimals": 204, "maker_fee_scale": 205, "taker_fee_scale": 206, "last_global_seq": 207, "long_texts": 208,
 	},
 	"account_updates": {
 		"account": 7, "balance": 8, "frozen": 9, "margin": 10, "long_today": 11, "long_history": 12, "short_today": 13,
@@ -83,6 +85,7 @@ var fieldIDs = map[string]map[string]int{
 		"data": 37, "finished_through": 38,
 		"stated_in": 101, "lacks_price": 102, "stated_quantity": 103, "stated_display": 104, "stated_old_price": 105, "stated_old_quantity": 106,
 		"stated_lot": 107, "fields": 108, "states_zero": 109,
+		"one_form": 201, "unit_size": 202, "unit_decimals": 203, "last_global_seq": 204, "long_texts": 205,
 	},
 	"terms": {
 		"tick_size": 7, "tick_units": 8, "decimals": 9, "tick_value_units": 10, "closing": 11, "fee_open_ppb": 12,

@@ -6,8 +6,8 @@ import (
 	"github.com/parquet-go/parquet-go"
 )
 
-// mergeFiles merges the sorted runs of files.
-func mergeFiles[R any, P row[R]](out *parquet.GenericWriter[R], files []*parquet.File, names map[string]string, pause func()) (int, error) {
+// mergeFiles merges the sorted runs of files. Unless areFinished, it keeps only the own ones among the derived values.
+func mergeFiles[R any, P row[R]](out *parquet.GenericWriter[R], files []*parquet.File, areFinished bool, names map[string]string, pause func()) (int, error) {
 	var heads sources[R, P]
 	for _, f := range files {
 		runs, err := runsToMerge(f)
@@ -40,6 +40,9 @@ func mergeFiles[R any, P row[R]](out *parquet.GenericWriter[R], files []*parquet
 			head.Instrument = name
 		}
 		rows = append(rows, s.rows[s.at])
+		if own, owns := any(&rows[len(rows)-1]).(owner); owns && !areFinished {
+			own.unfinish()
+		}
 		more, err := s.next()
 		if err != nil {
 			return total, err

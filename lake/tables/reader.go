@@ -153,15 +153,20 @@ func (s Selection) has(globalSeq uint64) bool {
 	return s.After < globalSeq && globalSeq <= s.Through
 }
 
+// mayHaveRow reports whether the row of an event may stand for a selected record.
+func (s Selection) mayHaveRow(event uint64) bool {
+	return s.has(event) || s.has(event+1) || s.has(event+ownRecordsMax)
+}
+
 // readRecords is Table.ReadSelected for a type of row.
-func readRecords[R any, P row[R]](r io.ReaderAt, size int64, s Selection, yield func(*record.Record) error) error {
-	in, f, err := openReader[R](r, size)
+func readRecords[R any, P row[R]](f *parquet.File, s Selection, yield func(*record.Record) error) error {
+	in, err := newReader[R](f)
 	if err != nil {
 		return err
 	}
 	defer in.Close()
 	in.keepTo(s.Run)
-	in.wants = s.has
+	in.wants = s.mayHaveRow
 	var names symbols
 	only := names.of(s.Instrument)
 	if only != "" {
@@ -169,7 +174,7 @@ func readRecords[R any, P row[R]](r io.ReaderAt, size int64, s Selection, yield 
 			return err
 		}
 	}
-	var restored record.Record
+	var restored restorer[R, P]
 	var sym record.Symbol
 	symText := "" // of sym
 	readErr := in.each(func(row *R) bool {
@@ -178,7 +183,7 @@ func readRecords[R any, P row[R]](r io.ReaderAt, size int64, s Selection, yield 
 		if only != "" && h.Instrument != only {
 			return h.Instrument < only
 		}
-		if !s.has(uint64(h.GlobalSeq)) {
+		if !s.mayHaveRow(uint64(h.GlobalSeq)) {
 			return true
 		}
 		if symText == "" || h.Instrument != symText {
@@ -186,21 +191,37 @@ func readRecords[R any, P row[R]](r io.ReaderAt, size int64, s Selection, yield 
 			sym, err = record.MakeSymbol(symText)
 		}
 		if err == nil {
-			err = restore[R, P](row, sym, &restored)
-		}
-		if err == nil {
-			err = yield(&restored)
+			err = restored.each(row, sym, s, yield)
 		}
 		return err == nil
 	})
 	return errors.Join(readErr, err)
 }
 
-func restore[R any, P row[R]](row P, sym record.Symbol, r *record.Record) error {
+// restorer turns rows into records. The zero value is ready.
+type restorer[R any, P row[R]] struct {
+	event record.Record
+	texts repacker
+}
+
+// each yields the selected ones among a row's records.
+func (to *restorer[R, P]) each(row P, sym record.Symbol, s Selection, yield func(*record.Record) error) error {
 	kind, err := row.recordType()
 	if err != nil {
 		return err
 	}
-	*r = record.Record{Header: row.head().header(kind, sym)}
-	return row.restore(r)
+	to.event = record.Record{Header: row.head().header(kind, sym)}
+	if err := row.restore(&to.event); err != nil {
+		return err
+	}
+	texts, err := to.texts.restoreTexts(row, &to.event)
+	if err == nil && s.has(to.event.GlobalSeq) {
+		err = yield(&to.event)
+	}
+	for i := range texts {
+		if err == nil && s.has(texts[i].GlobalSeq) {
+			err = yield(&texts[i])
+		}
+	}
+	return err
 }

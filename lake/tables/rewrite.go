@@ -131,13 +131,16 @@ func (s *streamDetails) listOf(t *Table) *[]*record.Record {
 }
 
 // Rewrite writes the selected rows of a file to a new one, in the same order, and returns their number. With details,
-// it finishes them. Without, it leaves out the derived columns. It ignores s.Instrument, and calls pause often.
-func (t *Table) Rewrite(w io.Writer, r io.ReaderAt, size int64, s Selection, d *Details, money int, pause func()) (int, error) {
-	form := t
-	if d != nil {
-		form = t.finished
+// it finishes them. Without, it leaves out all derived values but their own. It ignores s.Instrument, and calls pause often.
+func (t *Table) Rewrite(w io.Writer, r io.ReaderAt, size int64, s Selection, d *Details, money int, pause func()) (n int, err error) {
+	f, err := parquet.OpenFile(r, size, parquet.SkipBloomFilters(true))
+	if err == nil {
+		from, to := t.formToRestore(f), t.finished
+		if d == nil {
+			to = from
+		}
+		n, err = to.rewrite(w, storedRows{file: f, selection: s, columns: len(from.fields)}, d, money, pause)
 	}
-	n, err := form.rewrite(w, storedRows{r: r, size: size, selection: s, columns: len(t.fields)}, d, money, pause)
 	if err != nil {
 		return n, fmt.Errorf("tables: rewrite a file of %s: %w", t.Name, err)
 	}
@@ -146,19 +149,14 @@ func (t *Table) Rewrite(w io.Writer, r io.ReaderAt, size int64, s Selection, d *
 
 // storedRows names some rows of a file, and how many of their first columns are needed.
 type storedRows struct {
-	r         io.ReaderAt
-	size      int64
+	file      *parquet.File
 	selection Selection
 	columns   int
 }
 
 // eachPiece yields the rows. They may be changed, and are valid during the call.
 func eachPiece[R any, P row[R]](stored storedRows, yield func([]R) error) error {
-	f, err := parquet.OpenFile(stored.r, stored.size, parquet.SkipBloomFilters(true))
-	if err != nil {
-		return err
-	}
-	in, err := newReaderOf[R](f, stored.columns)
+	in, err := newReaderOf[R](stored.file, stored.columns)
 	if err != nil {
 		return err
 	}
@@ -207,11 +205,15 @@ func rewriteRows[R any, P row[R]](out *parquet.GenericWriter[R], stored storedRo
 	if d != nil {
 		c.cursor = d.cursor(money)
 	}
+	_, owns := any(P(nil)).(owner)
 	err = eachPiece[R, P](stored, func(rows []R) error {
 		for i := 0; d != nil && i < len(rows); i++ {
 			if err := c.finish(P(&rows[i]).head(), any(&rows[i]).(finisher)); err != nil {
 				return err
 			}
+		}
+		for i := 0; d == nil && owns && i < len(rows); i++ {
+			any(&rows[i]).(owner).unfinish()
 		}
 		n, err := out.Write(rows)
 		total += n
@@ -230,7 +232,11 @@ var ErrDerived = errors.New("a derived column differs from the records")
 // CheckDerived computes the derived columns of a file's selected rows again. It skips rows that are not finished. If
 // a value differs, the error wraps ErrDerived.
 func (t *Table) CheckDerived(r io.ReaderAt, size int64, s Selection, d *Details, money int) error {
-	stored := storedRows{r: r, size: size, selection: s, columns: len(t.finished.fields)}
+	f, err := parquet.OpenFile(r, size, parquet.SkipBloomFilters(true))
+	if err != nil {
+		return err
+	}
+	stored := storedRows{file: f, selection: s, columns: len(t.finished.fields)}
 	return t.finished.check(stored, t.finished.fields[len(t.fields):], d, money)
 }
 

@@ -13,14 +13,15 @@ import (
 // Run is a sorted part of a file. The zero value stands for the whole file.
 type Run struct {
 	FromRow, Rows int64
-	// First and Last bound the global sequence numbers of its rows.
+	// First and Last bound the global sequence numbers of its records.
 	First, Last uint64
 }
 
 type placedKey struct {
-	GlobalSeq  int64  `parquet:"global_seq"`
-	Instrument string `parquet:"instrument"`
-	Seq        int64  `parquet:"seq"`
+	GlobalSeq     int64  `parquet:"global_seq"`
+	Instrument    string `parquet:"instrument"`
+	Seq           int64  `parquet:"seq"`
+	LastGlobalSeq int64  `parquet:"last_global_seq,optional"`
 }
 
 // Runs divides a file of any table into sorted runs. It returns nil if a row group is not sorted: other engines may sort
@@ -52,7 +53,7 @@ func runsOf(f *parquet.File) (runs []Run, err error) {
 			} else {
 				isSorted = before.before(now)
 			}
-			group.First, group.Last = min(group.First, uint64(row.GlobalSeq)), max(group.Last, uint64(row.GlobalSeq))
+			group.First, group.Last = min(group.First, uint64(row.GlobalSeq)), max(group.Last, uint64(row.GlobalSeq), uint64(row.LastGlobalSeq))
 			before, seen = now, seen+1
 			return isSorted
 		})

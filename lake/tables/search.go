@@ -212,9 +212,9 @@ func (r *reader[R]) between(from, to int64) ([]R, error) {
 	return r.next()
 }
 
-// Pick restores the records of some rows, which must be distinct and in ascending order.
+// Pick restores the records of some rows, with their own texts. The rows must be distinct and in ascending order.
 func (s *Searchable) Pick(rows []int64) ([]record.Record, error) {
-	rs, err := s.table.pick(s.file, rows)
+	rs, err := s.table.formToRestore(s.file).pick(s.file, rows)
 	if err != nil {
 		return nil, fmt.Errorf("tables: read %s: %w", s.table.Name, err)
 	}
@@ -228,8 +228,13 @@ func pickRecords[R any, P row[R]](f *parquet.File, rows []int64) ([]record.Recor
 	}
 	defer in.Close()
 	var names symbols
-	rs := make([]record.Record, len(rows))
-	for i, at := range rows {
+	var restored restorer[R, P]
+	rs := make([]record.Record, 0, len(rows))
+	keep := func(r *record.Record) error {
+		rs = append(rs, *r)
+		return nil
+	}
+	for _, at := range rows {
 		one, err := in.between(at, at+1)
 		if err != nil {
 			return nil, err
@@ -238,7 +243,7 @@ func pickRecords[R any, P row[R]](f *parquet.File, rows []int64) ([]record.Recor
 		row.head().Instrument = names.of(row.head().Instrument)
 		sym, err := record.MakeSymbol(row.head().Instrument)
 		if err == nil {
-			err = restore[R, P](row, sym, &rs[i])
+			err = restored.each(row, sym, Selection{}, keep)
 		}
 		if err != nil {
 			return nil, err

@@ -4,11 +4,11 @@ package tables
 // lots. Its price_ticks is 0, and so is its volume unless that is whole. The stated_ columns restore the record.
 
 import (
-	"encoding/binary"
 	"fmt"
 	"math/bits"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/feature"
 )
 
 // priceOfNumber returns zeros for a number that was not stated.
@@ -25,12 +25,7 @@ func (a derivedAmount) stating(n record.Number) derivedAmount {
 
 // price is the inverse of priceOfNumber.
 func (w *words) price(p Price) record.Number {
-	high, low, sign := binary.BigEndian.Uint64(p[:8]), binary.BigEndian.Uint64(p[8:]), int64(1)
-	if int64(high) < 0 {
-		var borrow uint64
-		low, borrow = bits.Sub64(0, low, 0)
-		high, sign = -high-borrow, -1
-	}
+	high, low, sign := magnitudeOf(p)
 	one := powers[PriceDecimals]
 	whole, fraction := bits.Div64(high%one, low, one)
 	rest, _ := record.MakeNumber(int64(fraction), PriceDecimals)
@@ -180,6 +175,10 @@ type Decimals struct {
 // Learn takes any record.
 func (d *Decimals) Learn(r *record.Record) {
 	switch {
+	case feature.OfEarlierForm(r) != feature.AsSent:
+	case r.Type.IsEngineTrade():
+		n := r.EngineTrade().Numbers()
+		d.Add(Decimals{n.Price.Decimals, n.Quantity.Decimals, true})
 	case r.Type.IsDecimalTrade():
 		b := r.DecimalTrade()
 		d.Add(Decimals{b.Price().Decimals, b.Quantity().Decimals, true})

@@ -40,7 +40,7 @@ func columnsOf(t *tables.Table, schema *iceberg.Schema) *columns {
 	if t != nil {
 		c.refilled = t.Refilled()
 	}
-	for i, f := range schema.Fields() {
+	for i, f := range asInFiles(schema).Fields() {
 		c.byName[f.Name], c.byID[f.ID] = i, i
 		c.all = append(c.all, column{f.ID, boundKindOf(f.Type)})
 		if t != nil && !t.Has(f.Name) {
@@ -186,6 +186,14 @@ func (f *File) Highest(column string) uint64 {
 func (f *File) AllNull(column string) bool {
 	e, _, exists := f.extent(column)
 	return exists && max(e.nulls, 0) == f.Rows
+}
+
+// values returns in how many rows a column is not null, as far as the manifest says.
+func (f *File) values(column string) int64 {
+	if e, _, _ := f.extent(column); e.nulls != unknownNulls {
+		return f.Rows - e.nulls
+	}
+	return 0
 }
 
 // HasNulls reports whether a column may be null in some row. It is false if the table has no such column.

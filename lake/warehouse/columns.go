@@ -28,8 +28,9 @@ func LacksColumns(loaded *table.Table, wanted *iceberg.Schema) bool {
 }
 
 func missingColumns(loaded *table.Table, wanted *iceberg.Schema) []iceberg.NestedField {
+	schema := asInFiles(loaded.Schema())
 	return slices.DeleteFunc(wanted.Fields(), func(f iceberg.NestedField) bool {
-		has, exists := loaded.Schema().FindFieldByID(f.ID)
+		has, exists := schema.FindFieldByID(f.ID)
 		return exists && has.Name == f.Name
 	})
 }

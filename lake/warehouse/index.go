@@ -129,7 +129,7 @@ func summarize(ctx context.Context, o *origin, entry iceberg.ManifestFile) (*Man
 		if err != nil {
 			return nil, err
 		}
-		m.Count, m.Rows, m.Bytes = m.Count+1, m.Rows+f.Rows, m.Bytes+f.Bytes
+		m.Count, m.Rows, m.Records, m.Bytes = m.Count+1, m.Rows+f.Rows, m.Records+f.Records, m.Bytes+f.Bytes
 		m.First, m.Last, m.lastFirst = min(m.First, f.First), max(m.Last, f.Last), max(m.lastFirst, f.First)
 		m.FewestRows, m.FewestBytes = min(m.FewestRows, f.Rows), min(m.FewestBytes, f.Bytes)
 		all.add(&f)

@@ -25,11 +25,13 @@ import (
 
 // File is a data file of a table, committed or not.
 type File struct {
-	Path  string
-	Rows  int64
-	Bytes int64
-	Day   int32 // its partition, counted from 1970, UTC; 0 if it has none. See Days.
-	// First and Last bound the global sequence numbers of its rows.
+	Path string
+	Rows int64
+	// Records counts the texts too that are own values of its rows.
+	Records int64
+	Bytes   int64
+	Day     int32 // its partition, counted from 1970, UTC; 0 if it has none. See Days.
+	// First and Last bound the global sequence numbers of its records.
 	First, Last uint64
 
 	columns *columns
@@ -74,8 +76,9 @@ func (e *entry) file(c *columns, extents []extent) File {
 	place(c, e.File.Upper, func(at int, bound string) { extents[at].high = bound })
 	f := File{Path: e.File.Path, Rows: e.File.Rows, Bytes: e.File.Bytes, Last: math.MaxUint64, columns: c, stats: packStats(c, extents)}
 	if first, last, known := f.Range("global_seq"); known {
-		f.First, f.Last = uint64(first), uint64(last)
+		f.First, f.Last = uint64(first), max(uint64(last), f.Highest(tables.LastSeqColumn))
 	}
+	f.Records = f.Rows + f.values(tables.LastSeqColumn) + f.values(tables.LongTextsColumn)
 	for _, v := range e.File.Partition {
 		switch day := v.(type) {
 		case time.Time:

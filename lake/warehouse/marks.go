@@ -17,6 +17,9 @@ import (
 // asSentProperty is set once the lake has a record of feature.AsSent. It is named like the mark of a table, but is none.
 const asSentProperty = eachProperty + "rows of feature level 7"
 
+// oneFormProperty is asSentProperty for feature.OneForm. It stops v0.8, which would restore other bytes, and show no fees.
+const oneFormProperty = eachProperty + "rows of feature level 8"
+
 // Lakes of v0.4 to v0.8 may have these, which stopped the releases before them. They are only read.
 const (
 	// upgradeNotice follows the number in the eachProperty of voids.
@@ -34,7 +37,7 @@ func parseMark(text string) (uint64, error) {
 // checkTablesKnown fails if a later release has exported rows to a table that this one does not know.
 func checkTablesKnown(last *table.Table) error {
 	for key, mark := range last.Properties() {
-		if key == lifecycleProperty || key == asSentProperty {
+		if key == lifecycleProperty || key == asSentProperty || key == oneFormProperty {
 			continue
 		}
 		name, is := strings.CutPrefix(key, eachProperty)

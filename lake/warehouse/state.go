@@ -35,11 +35,13 @@ type State struct {
 	ID string
 	// Marks is how many of the last records are known to be sequence marks. Only MarkComplete uses it.
 	Marks uint64
-	// Level is the highest feature level among the records of a commit; only MarkComplete uses it.
+	// Level is the tables.LevelOf the records of a commit; only MarkComplete uses it.
 	// Contents and State set it only to feature.AsSent, if the lake has such records.
 	Level feature.Level
 	// Decimals holds for the records of a commit. As Contents and State set it, it holds for all records.
 	Decimals tables.Decimals
+	// Forms is like Decimals.
+	Forms tables.Forms
 	// Imports holds for the records of a commit. As Contents and State set it, it holds for all records.
 	Imports imports.Runs
 }
@@ -62,6 +64,8 @@ const (
 	importProperty = "countinghouse.unfinished-import"
 	// decimalsProperty is "PRICE QUANTITY HAS_QUANTITIES", the lake's tables.Decimals. It comes with asSentProperty.
 	decimalsProperty = "countinghouse.decimals"
+	// ownFeesProperty is set with tables.Forms.HasOwnFees.
+	ownFeesProperty = "countinghouse.fees-in-trades"
 	// eachProperty, followed by a table's name, is the global sequence number up to which
 	// that table is complete.
 	eachProperty = "countinghouse.through."
@@ -121,6 +125,7 @@ func (l *Lake) Contents(ctx context.Context, last *table.Table) (s State, all []
 		return State{}, nil, err
 	}
 	s.Imports.OpenAfter = openImport(last)
+	s.Forms = tables.Forms{HasOneForm: last.Properties()[oneFormProperty] != "", HasOwnFees: last.Properties()[ownFeesProperty] != ""}
 	if all, err = l.otherTables(ctx); err != nil {
 		return State{}, nil, err
 	}
@@ -196,6 +201,12 @@ func (l *Lake) MarkComplete(ctx context.Context, t *table.Table, s State, others
 		}
 		d.Add(s.Decimals)
 		notes[asSentProperty], notes[decimalsProperty] = "1", fmt.Sprint(d.Price, d.Quantity, d.HasQuantities)
+	}
+	if s.Forms.HasOneForm {
+		notes[oneFormProperty] = "1"
+	}
+	if s.Forms.HasOwnFees {
+		notes[ownFeesProperty] = "1"
 	}
 	return l.commit(ctx, t, appending(s.Through, notes, files))
 }

@@ -46,7 +46,7 @@ func describe(ctx context.Context, t *table.Table, schema *iceberg.Schema, name 
 	}
 	defer reader.Close()
 	data, err := entryOf(t, table.DataFileArgs{
-		Schema: schema, Format: iceberg.ParquetFile, Metadata: reader.MetaData(), FilePath: name,
+		Schema: asInFiles(schema), Format: iceberg.ParquetFile, Metadata: reader.MetaData(), FilePath: name,
 		FileSize: size, Content: iceberg.EntryContentData, FormatVersion: t.Metadata().Version(), Properties: t.Properties(),
 	})
 	if err != nil {

@@ -28,5 +28,5 @@ const (
 	// Newest is the level that every cluster stores. Members of v0.8 refuse a higher number.
 	Newest = Named
 	// Known is the highest level that this build can follow.
-	Known = AsSent
+	Known = OneForm
 )

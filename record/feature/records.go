@@ -39,6 +39,13 @@ var typeLevels = [256]Level{
 	record.TypeRejection:        AsSent,
 	record.TypeOtherEvent:       AsSent,
 	record.TypeTaggedTexts:      AsSent,
+	record.TypeEngineTrade:      OneForm,
+	record.TypeEngineBust:       OneForm,
+	record.TypeEngineOrder:      OneForm,
+	record.TypeEngineTrigger:    OneForm,
+	record.TypeEngineAmend:      OneForm,
+	record.TypeEngineCancel:     OneForm,
+	record.TypeTradeUUIDs:       OneForm,
 }
 
 // Of returns the level that a record needs, or 0 for an unknown type. Readers skip topics that they do not know, so all notes need
@@ -48,4 +55,15 @@ func Of(r *record.Record) Level {
 		return Named
 	}
 	return typeLevels[r.Type]
+}
+
+// OfEarlierForm is Of for the record that v0.8 would have stored in r's place.
+func OfEarlierForm(r *record.Record) Level {
+	switch {
+	case r.Type == record.TypeTradeUUIDs:
+		return Packed
+	case r.Type.HasEarlierForm():
+		return typeLevels[r.EarlierType()]
+	}
+	return Of(r)
 }

@@ -8,7 +8,7 @@ import (
 
 func TestEveryRecordTypeHasALevel(t *testing.T) {
 	// The last type that the released programs of each level take.
-	released := map[Level]record.Type{Direct: 15, Journal: 15, Named: 20, Wide: 21, Lifecycle: 24}
+	released := map[Level]record.Type{Direct: 15, Journal: 15, Named: 20, Wide: 21, Lifecycle: 24, Packed: 25, AsSent: 34}
 	for kind := record.Type(1); kind.Known(); kind++ {
 		level := typeLevels[kind]
 		if level == 0 || level > Known {

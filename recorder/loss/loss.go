@@ -36,11 +36,11 @@ func (l *Loss) Add(r *record.Record) {
 			}
 			l.Money = append(l.Money, fmt.Sprintf("%s of %s, account %d, reference %d", r.Type, what, b.Account, b.Reference))
 		}
-	case record.TypeTradeBusted, record.TypeDecimalBust:
+	case record.TypeTradeBusted, record.TypeDecimalBust, record.TypeEngineBust:
 		if len(l.Money) < sampleMax {
 			l.Money = append(l.Money, fmt.Sprintf("%s: trade %d in %s", r.Type, r.TradeExecuted().TradeID, r.Instrument))
 		}
-	case record.TypeOrderInsert, record.TypeDecimalOrder:
+	case record.TypeOrderInsert, record.TypeDecimalOrder, record.TypeEngineOrder:
 		l.Orders++
 		if id := r.OrderInsert().ClientOrderID; id != 0 && len(l.Sample) < sampleMax {
 			l.Sample = append(l.Sample, id)

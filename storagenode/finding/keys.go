@@ -57,16 +57,17 @@ func pairKey(a, b uint64) uint64 { return a*0x9e3779b97f4a7c15 + b }
 // AppendKeys appends the keys of a record, each once.
 func AppendKeys(keys []Key, r *record.Record) []Key {
 	switch o := r.OrderInsert(); r.Type { // all events of an order have their ids at the same offsets
-	case record.TypeTradeExecuted, record.TypeDecimalTrade:
+	case record.TypeTradeExecuted, record.TypeDecimalTrade, record.TypeEngineTrade:
 		return appendTrade(append(keys, Key{Market, StreamKey(r.Instrument)}), AccountFills, r.TradeExecuted())
-	case record.TypeTradeBusted, record.TypeDecimalBust:
+	case record.TypeTradeBusted, record.TypeDecimalBust, record.TypeEngineBust:
 		return appendTrade(appendID(keys, Bust, BustKey(r)), AccountTotals, r.TradeExecuted())
-	case record.TypeOrderInsert, record.TypeDecimalOrder:
+	case record.TypeOrderInsert, record.TypeDecimalOrder, record.TypeEngineOrder:
 		if hasTrigger(r) {
 			keys = appendID(keys, AccountStops, o.Account)
 		}
 		return appendOrder(appendName(keys, o), AccountOrders, o)
-	case record.TypeOrderTriggered, record.TypeOrderAmend, record.TypeOrderCancel, record.TypeDecimalTrigger, record.TypeDecimalAmend, record.TypeDecimalCancel:
+	case record.TypeOrderTriggered, record.TypeOrderAmend, record.TypeOrderCancel, record.TypeDecimalTrigger, record.TypeDecimalAmend, record.TypeDecimalCancel,
+		record.TypeEngineTrigger, record.TypeEngineAmend, record.TypeEngineCancel:
 		return appendOrder(appendName(keys, o), AccountRest, o)
 	case record.TypeRejection, record.TypeOtherEvent:
 		return appendOrder(keys, AccountRest, o)
@@ -145,7 +146,7 @@ func appendAccount(keys []Key, r *record.Record) []Key {
 }
 
 func hasTrigger(order *record.Record) bool {
-	if order.Type == record.TypeDecimalOrder {
+	if order.Type.IsDecimalOrder() {
 		return order.DecimalOrder().Trigger != 0
 	}
 	return order.OrderInsert().Trigger != 0

@@ -192,21 +192,22 @@ func (q *Query) Wants(r *record.Record) bool {
 
 // statesClientID takes an order's event. One that follows the insert need not name the account.
 func (q *Query) statesClientID(r *record.Record) bool {
-	o, isInsert := r.OrderInsert(), r.Type == record.TypeOrderInsert || r.Type == record.TypeDecimalOrder
+	o, isInsert := r.OrderInsert(), r.Type.PresentType() == record.TypeEngineOrder
 	mayBeOwn := o.Account == 0 && !isInsert
 	return o.ClientOrderID == q.ClientOrderID && (o.Account == q.ID || mayBeOwn)
 }
 
 // IsTrade reports whether r is a trade, in ticks or as sent.
 func IsTrade(r *record.Record) bool {
-	return r.Type == record.TypeTradeExecuted || r.Type == record.TypeDecimalTrade
+	return r.Type == record.TypeTradeExecuted || r.Type == record.TypeDecimalTrade || r.Type == record.TypeEngineTrade
 }
 
 // IsOrderEvent reports whether r is an order's insert, trigger, amend or cancel, in ticks or as sent.
 func IsOrderEvent(r *record.Record) bool {
 	switch r.Type {
 	case record.TypeOrderInsert, record.TypeOrderTriggered, record.TypeOrderAmend, record.TypeOrderCancel,
-		record.TypeDecimalOrder, record.TypeDecimalTrigger, record.TypeDecimalAmend, record.TypeDecimalCancel:
+		record.TypeDecimalOrder, record.TypeDecimalTrigger, record.TypeDecimalAmend, record.TypeDecimalCancel,
+		record.TypeEngineOrder, record.TypeEngineTrigger, record.TypeEngineAmend, record.TypeEngineCancel:
 		return true
 	}
 	return false
@@ -214,7 +215,7 @@ func IsOrderEvent(r *record.Record) bool {
 
 // IsBust is IsTrade for busts.
 func IsBust(r *record.Record) bool {
-	return r.Type == record.TypeTradeBusted || r.Type == record.TypeDecimalBust
+	return r.Type == record.TypeTradeBusted || r.Type == record.TypeDecimalBust || r.Type == record.TypeEngineBust
 }
 
 // BustKey returns what a bust says of its trade: the id. The bust of an import has none, and states the trade's global

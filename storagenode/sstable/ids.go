@@ -91,11 +91,12 @@ func (b *idBuilder) add(rs []record.Record) {
 	for i := range rs {
 		switch r := &rs[i]; r.Type {
 		case record.TypeOrderInsert, record.TypeOrderCancel, record.TypeOrderAmend, record.TypeOrderTriggered, record.TypeOrderNamed,
-			record.TypeDecimalOrder, record.TypeDecimalTrigger, record.TypeDecimalAmend, record.TypeDecimalCancel, record.TypeRejection, record.TypeOtherEvent:
+			record.TypeDecimalOrder, record.TypeDecimalTrigger, record.TypeDecimalAmend, record.TypeDecimalCancel, record.TypeRejection, record.TypeOtherEvent,
+			record.TypeEngineOrder, record.TypeEngineTrigger, record.TypeEngineAmend, record.TypeEngineCancel:
 			o := r.OrderInsert()
 			put(record.OrderID, o.OrderID, orders)
 			put(record.AccountID, o.Account, accounts)
-		case record.TypeTradeExecuted, record.TypeTradeBusted, record.TypeDecimalTrade, record.TypeDecimalBust:
+		case record.TypeTradeExecuted, record.TypeTradeBusted, record.TypeDecimalTrade, record.TypeDecimalBust, record.TypeEngineTrade, record.TypeEngineBust:
 			t := r.TradeExecuted()
 			put(record.OrderID, t.MakerOrderID, orders)
 			put(record.OrderID, t.TakerOrderID, orders)

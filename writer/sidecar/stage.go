@@ -33,13 +33,13 @@ func (list entryList) stage(encoder *writer.Encoder) error {
 	for i := range list {
 		switch v := list[i].(type) {
 		case *tradeEntry:
-			e.Trade(v, record.TypeTradeExecuted)
+			e.Trade(v)
 		case *bustEntry:
-			e.Trade((*tradeEntry)(v), record.TypeTradeBusted)
+			e.Bust((*tradeEntry)(v))
 		case *orderEntry:
-			e.Order(v, record.TypeOrderInsert)
+			e.Order(v)
 		case *triggerEntry:
-			e.Order((*orderEntry)(v), record.TypeOrderTriggered)
+			e.Trigger((*orderEntry)(v))
 		case *rejectionEntry:
 			e.Rejection(v)
 		case *writer.TradingState:

@@ -123,8 +123,8 @@ func TestBodiesSayTheirOffsets(t *testing.T) {
 		known++
 	}
 	// Deposit and Withdraw share a body. So do OrderInsert and OrderTriggered, the three asset entries, both settlements, the two decimal
-	// trades, and the five decimal order events. Countdown is a second body of its type.
-	if checked != known-9 {
+	// trades, an engine's trade and bust, and the nine decimal order events. Countdown is a second body of its type.
+	if checked != known-14 {
 		t.Errorf("%d bodies were checked, for %d types of records", checked, known)
 	}
 }

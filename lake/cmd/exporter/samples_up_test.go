@@ -55,6 +55,9 @@ func TestSamplesOfUp(t *testing.T) {
 					expectNewerForms(t, dir, shown)
 				}
 				continueDirectory(t, bin, dir, shown)
+				if hasEventsAsSent(release) && name == samples.Venue {
+					restoreBothForms(t, filepath.Join(dir, "spot", "lake"))
+				}
 				if release != v06 && name == samples.Venue {
 					continueImports(t, bin, dir, shown)
 				}
@@ -115,6 +118,15 @@ func continueDirectory(t *testing.T, bin, dir string, shown samples.Shown) {
 			check(t, err)
 		}
 	}
+}
+
+// restoreBothForms takes a lake with a release's rows, and today's after them.
+func restoreBothForms(t *testing.T, lake string) {
+	restored := filepath.Join(t.TempDir(), "new")
+	_, err := execute(t, "restore", "--from", lake, "--data-dir", restored)
+	check(t, err)
+	_, err = execute(t, "lake", "verify", "--lake", lake, "--data-dir", restored)
+	check(t, err)
 }
 
 // continueImports expects that the first of sampleImports was taken back, except for the trade that the second has too.

@@ -57,11 +57,12 @@ func (k keeping) copyRecords(ctx context.Context, a *storagepb.Abandonment, to i
 			return err
 		}
 		switch r.Type {
-		case record.TypeOrderInsert, record.TypeDecimalOrder:
+		case record.TypeOrderInsert, record.TypeDecimalOrder, record.TypeEngineOrder:
 			a.Orders++
-		case record.TypeTradeExecuted, record.TypeDecimalTrade:
+		case record.TypeTradeExecuted, record.TypeDecimalTrade, record.TypeEngineTrade:
 			a.Trades++
-		case record.TypeDeposit, record.TypeWithdraw, record.TypeCashAdjusted, record.TypeTradeBusted, record.TypeDecimalBust:
+		case record.TypeDeposit, record.TypeWithdraw, record.TypeCashAdjusted, record.TypeTradeBusted, record.TypeDecimalBust,
+			record.TypeEngineBust:
 			a.Transfers++
 		}
 		if _, err := to.Write(r.Bytes()); err != nil {
