@@ -37,7 +37,7 @@ type Position struct {
 func (p *Position) Instrument() string { return p.book.name }
 
 func (p *Position) isClosed() bool {
-	isKnown := p.LongToday.isStated || p.ShortToday.isStated
+	isKnown := p.LongToday.isStated && p.ShortToday.isStated
 	return isKnown && p.LongToday.isZero() && p.LongHistory.isZero() && p.ShortToday.isZero() && p.ShortHistory.isZero()
 }
 

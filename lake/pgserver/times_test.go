@@ -48,8 +48,16 @@ func compareTimes(t *testing.T, ours *pgconn.PgConn, postgres *pgtest.Answers) {
 		compare(zone, `select t, concat_ws(', ', t::time, date_bin('1 hour', t, timestamptz '2001-01-01'), extract(epoch from t - timestamptz '2018-01-01')::bigint,
 			to_char(t, 'HH24:MI TZ OF'), to_timestamp(to_char(t at time zone 'Etc/GMT+4', 'YYYY-MM-DD') || to_char(t at time zone 'UTC', ' HH24:MI'), 'YYYY-MM-DD HH24:MI'),
 			to_timestamp(to_char(t, 'YYYY-MM-DD HH24:MI'), 'YYYY-MM-DD HH24:MI')) from `+times+" order by t")
+		compare(zone, `select t::text || ' ' || step, concat_ws(', ', t - step::interval + step::interval, step::interval + (t - step::interval), t + step::interval - step::interval) from `+times+
+			`, unnest(array['1 day', '1 month', '5 months 2 days 1 hour']) step order by t, step`)
 	}
 	enter("Europe/Berlin")
+	const days = "select * from generate_series(timestamptz '%s', timestamptz '2026-10-27', interval '1 day')"
+	compare("Europe/Berlin", fmt.Sprintf(days, "2026-10-23 03:00"))
+	compare("Europe/Berlin", "select * from generate_series(timestamptz '2026-03-27 02:30', '2026-03-31', '1 day')")
+	if _, err := cells(t, ours, fmt.Sprintf(days, "2026-10-23 02:30")); !strings.Contains(fmt.Sprint(err), "shows twice") {
+		t.Errorf("a series through the repeated hour: %v", err)
+	}
 	const hours = "select date_diff('hour', timestamptz '2020-10-24 23:30Z', t) from (values (timestamptz '2020-10-25 00:30Z'), ('2020-10-25 01:30Z')) v(t)"
 	if got, err := cells(t, ours, hours); fmt.Sprint(got) != "[1 2]" {
 		t.Errorf("date_diff: %v, %v", got, err)

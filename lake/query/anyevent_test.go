@@ -4,6 +4,7 @@ package query
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"math/big"
@@ -90,6 +91,15 @@ func (s *sentEvents) bustSome(t *pb.Transaction) {
 		bust := &pb.Event{Instrument: e.Instrument, Body: &pb.Event_Bust{Bust: e.GetTrade()}, Fields: map[string]string{"why": "mistyped"}}
 		t.Events, s.busted[e], s.busted[bust] = append(t.Events, bust), true, true
 	}
+}
+
+// withItsTrade returns a bust of bustSome with the data of its trade, and the fields of both.
+func (s *sentEvents) withItsTrade(bust *pb.Event) *pb.Event {
+	trade := s.events[slices.IndexFunc(s.events, func(e *pb.Event) bool { return e.GetTrade() == bust.GetBust() })]
+	whole := &pb.Event{Instrument: bust.Instrument, Body: bust.Body, Data: trade.Data, Fields: make(map[string]string)}
+	maps.Copy(whole.Fields, trade.Fields)
+	maps.Copy(whole.Fields, bust.Fields)
+	return whole
 }
 
 // home says where the events of some types are.
@@ -276,6 +286,11 @@ func (s *sentEvents) checkPublic(t *testing.T, source string, session *Session) 
 			continue
 		}
 		for i, e := range events {
+			if table == "busts" {
+				var fields map[string]string // a merged object has other escapes
+				must(0, json.Unmarshal([]byte(rows[i]["fields"].(string)), &fields))
+				e, rows[i]["fields"] = s.withItsTrade(e), record.MakeOwnFields(fields).String()
+			}
 			if fault := differsInPublic(rows[i], publicRow(e, table)); fault != "" {
 				t.Errorf("%s: %s: %s in %.500v", source, table, fault, e)
 				break

@@ -57,6 +57,7 @@ func (e *Engine) defineArithmetic() error {
 		scalar{"//", operands, floatType, quotients}.register(conn),
 		scalar{"round", withDecimals, floatType, shortened(floats.Round)}.register(conn),
 		scalar{"trunc", withDecimals, floatType, shortened(floats.Trunc)}.register(conn),
+		scalar{"internal_quiet", []*Type{floatType, floatType}, floatType, quieted}.register(conn),
 		e.defineDivide(conn),
 		registerCasts(conn),
 		registerCast(conn, &Type{ID: bindings.TypeStringLiteral}, operandType, onlyIfWritten),
@@ -93,6 +94,14 @@ func quotients(arguments []Vector, rows int, out bindings.Vector) error {
 		Slice[float64](results, rows)[row] = unsignedIfZero(At[floats.Number](dividends, row).Over(divisor).Float())
 	}
 	return nil
+}
+
+func quieted(arguments []Vector, rows int, out bindings.Vector) error {
+	values, terms, results := &arguments[0], &arguments[1], writable(out)
+	return eachRow(arguments, rows, results, func(row int) error {
+		Slice[float64](results, rows)[row] = unsignedIfZero(floats.Quiet(At[float64](values, row), At[float64](terms, row)))
+		return nil
+	})
 }
 
 // wholeNumbers has the functions that drop all decimals of a float.

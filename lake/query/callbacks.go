@@ -6,6 +6,9 @@ package query
 // #include <stdint.h>
 // #include <stdlib.h>
 // void countinghouse_scalar(void *, void *, void *);
+// void countinghouse_zone_bind(void *);
+// void *countinghouse_lend_again(void *);
+// void *duckdb_client_context_get_config_option(void *, const char *, void *);
 // void countinghouse_scan_bind(void *);
 // void countinghouse_scan_init(void *);
 // void countinghouse_scan_thread(void *);
@@ -14,6 +17,7 @@ package query
 import "C"
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"runtime/cgo"
@@ -68,7 +72,51 @@ type scalar struct {
 	run        func(arguments []Vector, rows int, out bindings.Vector) error
 }
 
+// zonedScalar is a scalar that also gets the name of the session's time zone.
+type zonedScalar struct {
+	name       string
+	parameters []*Type
+	result     *Type
+	run        func(zone string, arguments []Vector, rows int, out bindings.Vector) error
+}
+
+func (z zonedScalar) register(conn bindings.Connection) error {
+	return scalar{z.name, z.parameters, z.result, nil}.registerWith(conn, func(f bindings.ScalarFunction) {
+		bindings.ScalarFunctionSetExtraInfo(f, lend(z), C.countinghouse_forget)
+		bindings.ScalarFunctionSetBind(f, C.countinghouse_zone_bind)
+	})
+}
+
+var zoneSetting = C.CString("TimeZone")
+
+// countinghouse_zone_bind makes the scalar that a call of a zonedScalar is in its session.
+//
+//export countinghouse_zone_bind
+func countinghouse_zone_bind(p unsafe.Pointer) {
+	info := bindings.BindInfo{Ptr: p}
+	var session bindings.ClientContext
+	bindings.ScalarFunctionGetClientContext(info, &session)
+	defer bindings.DestroyClientContext(&session)
+	setting := bindings.Value{Ptr: C.duckdb_client_context_get_config_option(session.Ptr, zoneSetting, nil)}
+	defer bindings.DestroyValue(&setting)
+	z, zone := lent[zonedScalar](bindings.ScalarFunctionBindGetExtraInfo(info)), bindings.GetVarchar(setting)
+	run := func(arguments []Vector, rows int, out bindings.Vector) error {
+		return z.run(zone, arguments, rows, out)
+	}
+	bindings.ScalarFunctionSetBindData(info, lend(scalar{z.name, z.parameters, z.result, run}), C.countinghouse_forget)
+	bindings.ScalarFunctionSetBindDataCopy(info, C.countinghouse_lend_again)
+}
+
+//export countinghouse_lend_again
+func countinghouse_lend_again(p unsafe.Pointer) unsafe.Pointer { return lend(lent[any](p)) }
+
 func (s scalar) register(conn bindings.Connection) error {
+	return s.registerWith(conn, func(f bindings.ScalarFunction) {
+		bindings.ScalarFunctionSetExtraInfo(f, lend(s), C.countinghouse_forget)
+	})
+}
+
+func (s scalar) registerWith(conn bindings.Connection, attach func(bindings.ScalarFunction)) error {
 	f := bindings.CreateScalarFunction()
 	defer bindings.DestroyScalarFunction(&f)
 	bindings.ScalarFunctionSetName(f, s.name)
@@ -81,7 +129,7 @@ func (s scalar) register(conn bindings.Connection) error {
 	}
 	withType(s.result, func(l bindings.LogicalType) { bindings.ScalarFunctionSetReturnType(f, l) })
 	bindings.ScalarFunctionSetSpecialHandling(f) // the result may be null although no argument is
-	bindings.ScalarFunctionSetExtraInfo(f, lend(s), C.countinghouse_forget)
+	attach(f)
 	bindings.ScalarFunctionSetFunction(f, C.countinghouse_scalar)
 	if bindings.RegisterScalarFunction(conn, f) == bindings.StateError {
 		return fmt.Errorf("DuckDB refuses the function %s", s.name)
@@ -92,7 +140,7 @@ func (s scalar) register(conn bindings.Connection) error {
 //export countinghouse_scalar
 func countinghouse_scalar(p, input, output unsafe.Pointer) {
 	info, chunk, out := bindings.FunctionInfo{Ptr: p}, bindings.DataChunk{Ptr: input}, bindings.Vector{Ptr: output}
-	s := lent[scalar](bindings.ScalarFunctionGetExtraInfo(info))
+	s := lent[scalar](cmp.Or(bindings.ScalarFunctionGetBindData(info), bindings.ScalarFunctionGetExtraInfo(info)))
 	arguments := make([]Vector, bindings.DataChunkGetColumnCount(chunk))
 	for i := range arguments {
 		t := s.parameters[min(i, len(s.parameters)-1)]

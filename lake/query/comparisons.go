@@ -216,8 +216,14 @@ func (w *window) checked(ctx context.Context, query string, args []*string) (str
 	}
 	tokens := sqltext.Tokens(query)
 	check := comparisonCheck{window: w, words: words, args: args, readsStored: readsStored(words)}
+	if err := check.partialLabels(ctx, tokens); err != nil {
+		return "", err
+	}
+	if err := check.labels(ctx, tokens); err != nil {
+		return "", err
+	}
 	for _, c := range comparisonsOf(tokens, isIDColumn) {
-		if err := check.id(c); err != nil {
+		if err := check.id(ctx, c); err != nil {
 			return "", err
 		}
 		check.passAsText(c)
@@ -265,7 +271,7 @@ func refuse(problem, remedy string) error {
 	return newError("Binder Error: " + problem + "\n" + remedy)
 }
 
-func (k comparisonCheck) id(c comparison) error {
+func (k comparisonCheck) id(ctx context.Context, c comparison) error {
 	kind := idKindOf[c.column]
 	isText, hasLabels := k.shownForms(kind).has(asText), k.seenForms(kind).has(asBoth)
 	text, isKnown := c.text(k.args)
@@ -281,13 +287,14 @@ func (k comparisonCheck) id(c comparison) error {
 	case k.readsStored:
 	case k.isSplit(kind):
 		return refuseSplit(c.column)
+	case isName && isQuoted && hasLabels && kind == accountID && !c.isPattern:
+		return k.byLabel(ctx, c, text)
 	case isName && isQuoted && hasLabels:
-		return refuse("the engine gives "+c.column+" as both a number and a text, and then the number is the id",
-			fmt.Sprintf("Compare it with the number. To find that, select %s where %s has the text.", c.column, textColumn(c.column)))
+		return refuseLabel(c.column, text)
 	case text == zeroText && !k.shownForms(kind).has(asText|asZero) && !c.isNegated:
 		return refuse("no "+c.column+" is 0: one that was left out is null", "Write "+c.column+" IS NULL.")
 	case isText && c.asksForNone():
-		return refuse("a "+c.column+" that was left out is null, not 0", "Write "+c.column+" IS NULL, or '0' in quotes for an id that was sent so.")
+		return refuse(c.column+" is null where it was left out, not 0", "Write "+c.column+" IS NULL, or '0' in quotes for an id that was sent so.")
 	case isText && c.value[0].Is(kind.numberFunction()):
 		return refuse(c.column+" has the text that was sent", "Compare it with the text itself, without "+kind.numberFunction()+".")
 	case kind == clientID && isKnown && k.missesLongClient(text):
@@ -312,4 +319,23 @@ func (k comparisonCheck) passAsText(c comparison) {
 	if isNumber && !mayMeetNumbers && k.shownForms(idKindOf[c.column]).has(asText) {
 		sqlType[0].Text = "VARCHAR"
 	}
+}
+
+// listsAsTexts casts the lists of numbers that a column of texts is compared with. DuckDB would not even describe the statement.
+func (w *window) listsAsTexts(given []sqltext.Token, types []string) []sqltext.Token {
+	tokens, isChanged := slices.Clone(given), false
+	for _, c := range comparisonsOf(tokens, isIDColumn) {
+		i := parameterIndex(c.value[0], len(types))
+		if i < 0 {
+			continue
+		}
+		element, isList := strings.CutSuffix(types[i], "[]")
+		if isList && (isInteger(element) || element == numeric) && w.shownForms(idKindOf[c.column]).has(asText) {
+			c.value[0].Text, isChanged = "CAST("+c.value[0].Text+" AS VARCHAR[])", true
+		}
+	}
+	if !isChanged || readsStored(wordsOf(sqltext.Join(given))) {
+		return given
+	}
+	return sqltext.Tokens(sqltext.Join(tokens))
 }

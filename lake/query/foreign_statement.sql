@@ -7,6 +7,8 @@ Invariant: a day's row depends only on what was stated until its end. */}}
 {{- $account := "coalesce(id_number(id), (FROM named))" -}}
 WITH named AS MATERIALIZED ( -- a text means the number with which it was first stated
   SELECT CAST(arg_min(account, global_seq) AS UBIGINT) FROM internal_named_accounts() WHERE id_number(id) IS NULL AND account_text = CAST(id AS VARCHAR)
+), opened AS (
+  SELECT internal_day_rank(min(time)) AS opened_on FROM temp.main.stored_cash_movements WHERE account = {{$account}} AND event = 'open'
 ), delistings AS ( -- profits and fees of an instrument count from its last delisting
   SELECT instrument, global_seq FROM temp.main.stored_trading_states WHERE delisted
 ), own AS (
@@ -44,6 +46,8 @@ WITH named AS MATERIALIZED ( -- a text means the number with which it was first 
   FROM sides LEFT JOIN updated USING (instrument) LEFT JOIN charged USING (instrument, since) LEFT JOIN pairs USING (instrument, is_stated) LEFT JOIN held USING (other_asset)
 ), fills AS (
   SELECT time, global_seq, sign, fees_stated_at, traded_on, doubted_on,
+         -- A trade of an instrument without a base and a quote concerns only the assets that the account has had.
+         {{$isCurrency}} OR other_asset IS NOT NULL{{if .Assets}} OR fee_asset = {{$asset}} OR traded_on >= (SELECT min(held_on) FROM held h WHERE h.other_asset = {{$asset}}){{end}} AS is_shown,
 {{- if .Assets}} fee_asset, fee,
          CASE WHEN time >= fees_stated_at THEN NULL WHEN fee_asset = {{$asset}} THEN if(sign = 1, fee, -fee) END AS paid,
          CASE WHEN is_exchange THEN try(CASE side WHEN 'buy' THEN sign WHEN 'sell' THEN -sign END * if(is_base, CAST(quantity AS DECIMAL(38, 18)), CAST(-price * quantity AS DECIMAL(38, 18)))) END AS got,
@@ -70,7 +74,7 @@ WITH named AS MATERIALIZED ( -- a text means the number with which it was first 
     )
   ) WHERE amount IS NOT NULL
   UNION ALL SELECT time, global_seq, event, NULL FROM temp.main.stored_cash_movements WHERE account = {{$account}} AND account <> 0 AND {{$isCurrency}}
-  UNION ALL SELECT time, global_seq, if(sign = 1, 'fee', 'refund'), -paid FROM fills
+  UNION ALL SELECT time, global_seq, if(sign = 1, 'fee', 'refund'), -paid FROM fills WHERE is_shown
   UNION ALL SELECT fees_stated_at, global_seq, 'fee', paid FROM fills WHERE time < fees_stated_at -- the first stated fees include these
 {{- if .Assets}}
   UNION ALL SELECT time, global_seq, 'exchange', got FROM fills WHERE got IS NOT NULL
@@ -89,21 +93,23 @@ WITH named AS MATERIALIZED ( -- a text means the number with which it was first 
          count(DISTINCT global_seq) FILTER (event = 'refund') AS busted_trades,
          {{if .Assets}}string_agg(other, ', ' ORDER BY other){{else}}NULL::VARCHAR{{end}} AS other_assets
   FROM running GROUP BY day
-), gaps AS ( -- an account has no balance while only its trades are known
-  SELECT *, if(bool_or(has_money) OVER w, coalesce(last_value(stated_gap IGNORE NULLS) OVER w, 0), NULL) AS gap, internal_day_rank(ends) AS day_rank,
+), gaps AS ( -- an account begins with 0 only if it was opened by its first day, and has no balance while only its trades are known
+  SELECT *, bool_or(has_money) OVER w AS had_money, if(opened_on <= internal_day_rank(min(ends) OVER w), 0, NULL) AS first_gap,
+         if(had_money, coalesce(last_value(stated_gap IGNORE NULLS) OVER w, first_gap), NULL) AS gap, internal_day_rank(ends) AS day_rank,
          coalesce(max(stated_at) OVER (ORDER BY ends ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING), '-infinity') AS stated_before
-  FROM days WINDOW w AS (ORDER BY ends)
+  FROM days, opened WINDOW w AS (ORDER BY ends)
 ), unknown AS (
   SELECT ends, bool_or(traded_on = day_rank) AS exchanged_is_open, bool_or(last_at > coalesce(stated_at, stated_before)) AS closing_is_open,
          bool_or(last_at > stated_before AND first_at <= stated_at) AS unexplained_is_open
   FROM gaps JOIN doubts ON doubted_on <= day_rank AND coalesce(day_rank < decided_on, true) GROUP BY ends
 ), closed AS (
-  SELECT *, if(closing_is_open, NULL, reckoned_at_end + gap) AS closing FROM gaps LEFT JOIN unknown USING (ends)
+  -- A first balance that the events explain in full shows that the account has begun with 0.
+  SELECT *, if(closing_is_open, NULL, reckoned_at_end + gap) AS closing, if(gap = 0 AND unexplained_is_open IS NOT true, 0, first_gap) AS began_with FROM gaps LEFT JOIN unknown USING (ends)
 )
-SELECT day, if(gap IS NULL, NULL, lag(closing, 1, 0) OVER (ORDER BY ends)) AS opening, coalesce(deposits, 0) AS deposits, coalesce(withdrawals, 0) AS withdrawals,
-       coalesce(profit, 0) AS profit, CASE WHEN exchanged_is_open THEN NULL WHEN gap IS NULL THEN exchanged ELSE coalesce(exchanged, 0) END AS exchanged,
+SELECT day, CASE WHEN gap IS NULL THEN NULL WHEN ends = min(ends) OVER () THEN began_with ELSE lag(closing) OVER (ORDER BY ends) END AS opening, coalesce(deposits, 0) AS deposits, coalesce(withdrawals, 0) AS withdrawals,
+       coalesce(profit, 0) AS profit, CASE WHEN exchanged_is_open THEN NULL WHEN NOT had_money THEN exchanged ELSE coalesce(exchanged, 0) END AS exchanged,
        coalesce(fees, 0) AS fees, closing, coalesce(adjusted, 0) AS adjustments, busted_trades,
-       if(unexplained_is_open, NULL, gap - coalesce(lag(gap) OVER (ORDER BY ends), 0)) AS unexplained, other_assets
+       if(unexplained_is_open, NULL, gap - coalesce(lag(gap) OVER (ORDER BY ends), began_with)) AS unexplained, other_assets
 FROM closed ORDER BY ends
 {{- end}}
 

@@ -38,6 +38,7 @@ func (e *Engine) defineFunctions() error {
 		{"internal_pair_lot", []*Type{textType, textType}, priceType(tables.PriceDecimals), e.pairLots},
 		{prune.BustOf, []*Type{bigintType, textType}, bigintType, e.bustsOf},
 		{linkFunction, []*Type{bigintType, bigintType, textType, textType, bigintType, textType}, bigintType, e.linkedNumbers},
+		{prune.Label, []*Type{bigintType, textType, textType}, textType, e.labelsOfAccounts},
 		{"internal_undoes", []*Type{bigintType, textType}, &Type{ID: bindings.TypeBoolean}, e.undoAny},
 		{"internal_checkpoint_end", []*Type{momentType, textType, textType}, bigintType, e.checkpointEnds},
 		{"internal_begins_order", []*Type{bigintType, textType, {ID: bindings.TypeBoolean}, textType}, &Type{ID: bindings.TypeBoolean}, e.beginOrders},
@@ -58,7 +59,7 @@ func (e *Engine) defineFunctions() error {
 			return err
 		}
 	}
-	return errors.Join(e.registerScan(c.conn), e.defineEveryday(c.conn), e.defineJSON(c.conn))
+	return errors.Join(e.registerScan(c.conn), e.defineEveryday(c.conn), e.defineShifts(c.conn), e.defineJSON(c.conn))
 }
 
 func clientIDs(arguments []Vector, rows int, out bindings.Vector) error {

@@ -88,9 +88,21 @@ var usersNames = func() *strings.Replacer {
 
 const textIDAdvice = "An id is a text once one was sent as a text. Then cast the other side to text, or write try_cast(id AS bigint)."
 
+// adviceOnForms replaces what DuckDB suggests for some forms of PostgreSQL, by a part of its message.
+var adviceOnForms = map[string]string{
+	"name jsonb does not":        "Write json. The operators -> and ->> need no cast.",
+	"name regexp_match does not": "Write regexp_extract(x, pattern, 1) for the first group, or x ~ pattern.",
+	"'sum(INTERVAL)'":            "Write sum(extract(epoch FROM x)) * interval '1 second'.",
+}
+
 // withAdvice adds to DuckDB's message about a missing name what to write in its place.
 func withAdvice(message string) string {
 	first, rest, _ := strings.Cut(message, "\n")
+	for missing, advice := range adviceOnForms {
+		if strings.Contains(first, missing) {
+			return first + "\n" + advice
+		}
+	}
 	if found := missingTable.FindStringSubmatch(first); found != nil && adviceOnTable(found[1]) != "" {
 		return first + " " + adviceOnTable(found[1])
 	}

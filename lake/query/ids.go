@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/countinghouse/countinghouse/lake/query/internal/prune"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
@@ -302,10 +303,14 @@ func (s idShape) Value(table, column string) string {
 // ID is Value for a select list, with the column of labels if there are any.
 func (s idShape) ID(table, column string) string {
 	shown := s.Value(table, column) + " AS " + column
-	if s.HasLabels(column) {
-		shown += ", " + textColumn(column)
+	text := textColumn(column)
+	switch {
+	case !s.HasLabels(column):
+		return shown
+	case idKindOf[column] == accountID && s.forms[accountID].has(asNumber):
+		return fmt.Sprintf("%s, %s(CAST(%s AS BIGINT), %s, %s()) AS %[4]s", shown, prune.Label, column, text, keyMacro)
 	}
-	return shown
+	return shown + ", " + text
 }
 
 // HasLabels reports whether some id of a column's kind was given as both a number and a text.

@@ -31,7 +31,7 @@ func TestAnotherEnginesDaysAndStatements(t *testing.T) {
 	order := func(name string) ch.Order {
 		return ch.Order{Instrument: name, ID: 1, Price: d("9"), Volume: 1, Side: ch.Buy}
 	}
-	publish(1, 9, ch.Deposit{Account: 1, Amount: d("1000")}, order("PERP"), order(changing))
+	publish(1, 9, ch.Account{ID: 1, Participant: "p"}, ch.Deposit{Account: 1, Amount: d("1000")}, order("PERP"), order(changing))
 	publish(2, 9, ch.AccountUpdate{Instrument: changing, Account: 1, Balance: d("1004"), Realised: d("5"), Long: 2}, trade(changing))
 	publish(3, 8, ch.Settlement{Instrument: changing, Day: 20250303, Price: d("0.000000001"), Final: true}, ch.Delisting{Instrument: changing})
 	publish(3, 9, trade("ETH/USD"), ch.Balance{Account: 1, Asset: "ETH", Total: d("0.2")}, ch.Balance{Account: 1, Total: d("983")})

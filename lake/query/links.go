@@ -151,7 +151,7 @@ func (c *cut) findLinks(ctx context.Context, kind idKind, known *finding[links])
 	}
 	defer a.disconnect()
 	a.reading.underived = false
-	ids := a.idsWithTexts(kind)
+	ids := a.idsWithTexts(kind, 0)
 	if known.through > 0 {
 		ids = fmt.Sprintf("%s SEMI JOIN (FROM %[1]s WHERE global_seq > %d) USING (id_text)", ids, known.through)
 	}
@@ -175,8 +175,8 @@ func (c *cut) findLinks(ctx context.Context, kind idKind, known *finding[links])
 	return more, nil
 }
 
-// idsWithTexts returns each mention of a kind of id that has a text, for FROM.
-func (a *aside) idsWithTexts(kind idKind) string {
+// idsWithTexts returns each mention of a kind of id that has a text, for FROM. It may leave out those up to a global_seq.
+func (a *aside) idsWithTexts(kind idKind, after uint64) string {
 	var parts []string
 	rows := make(map[*tables.Table]string)
 	for _, c := range shownIDs {
@@ -185,11 +185,11 @@ func (a *aside) idsWithTexts(kind idKind) string {
 			continue
 		}
 		if rows[c.table] == "" {
-			rows[c.table] = a.rows(c.table, func(f *warehouse.File) bool { return !hasNoSentEntries(f) })
+			rows[c.table] = a.rows(c.table, func(f *warehouse.File) bool { return f.Last > after && !hasNoSentEntries(f) })
 		}
 		scope := "instrument"
 		switch {
-		case kind == accountID:
+		case kind != orderID:
 			scope = "''"
 		case indexOf(columns, "for_instrument") >= 0:
 			scope = "coalesce(for_instrument, '')"

@@ -7,8 +7,9 @@ import (
 
 // memos holds what the engine has searched for in one history. Later records only add to it, so the cuts share it.
 type memos struct {
-	busts memo[undoings]
-	links [idKinds]memo[links]
+	busts  memo[undoings]
+	labels memo[labels] // of accounts
+	links  [idKinds]memo[links]
 }
 
 // inheritMemos sets c.memos. before is the cluster's previous cut, or nil.
@@ -20,6 +21,7 @@ func (c *cut) inheritMemos(before *cut) {
 	}
 	c.memos = new(memos)
 	c.memos.busts.begin()
+	c.memos.labels.begin()
 	for kind := range idKinds {
 		c.memos.links[kind].begin()
 	}

@@ -253,10 +253,21 @@ func sentID(r row, column string) any {
 
 // public returns stored rows as the schema public shows them.
 func (m *model) public(rows []row) []row {
+	labels := make(map[string]any) // by the numbers of accounts
+	for _, r := range m.rows {
+		for _, column := range []string{"account", "maker_account", "taker_account"} {
+			if text := r[textOf[column]]; text != nil && sentID(r, column) != text {
+				labels[show(r[column])] = text
+			}
+		}
+	}
 	return each(rows, func(stored row) row {
 		r := stored.with(stored.only("maker_fee=maker_fee_amount taker_fee=taker_fee_amount long=long_today short=short_today forced=null"))
 		for column := range textOf {
 			r[column] = sentID(stored, column)
+		}
+		for _, column := range []string{"account", "maker_account", "taker_account"} {
+			r[textOf[column]] = cmp.Or(r[textOf[column]], labels[show(r[column])])
 		}
 		r["event"] = cmp.Or(map[any]any{"insert": "order", "withdraw": "withdrawal", "open": "account_opened"}[r["event"]], r["event"])
 		if r.is("instrument", record.AccountStream) {
@@ -443,7 +454,7 @@ func (m *model) undo(bust row) {
 	}
 	trade := fitting[len(fitting)-1]
 	trade["is_busted"] = true
-	undoing := trade.with(bust.only("time trading_day data fields")).with(row{"table": "undoings"})
+	undoing := trade.with(bust.only("time trading_day data fields")).with(row{"table": "undoings", "trade_fields": trade["fields"], "trade_data": trade["data"]})
 	if trade.is("is_stated", false) {
 		undoing["in_currency"] = m.then[show(trade["instrument"])].Quote == currency
 	}
@@ -455,6 +466,11 @@ func (m *model) of(moment time.Time, names ...string) []row {
 	return slices.DeleteFunc(slices.Clone(m.rows), func(r row) bool {
 		return !slices.Contains(names, r["table"].(string)) || r.at().Truncate(time.Microsecond).After(moment)
 	})
+}
+
+// withItsTrade gives an undoing the fields and the data of its trade. The model's events all have the same names of fields.
+func withItsTrade(r row) row {
+	return r.with(row{"fields": cmp.Or(r["fields"], r["trade_fields"]), "data": cmp.Or(r["data"], r["trade_data"])})
 }
 
 // orderSteps returns the order events, and a row for each side of the trades and of their undoings.
@@ -685,6 +701,9 @@ func (m *model) numberOfText(text string) uint64 {
 func (m *model) inAsset(asset string, account uint64) *model {
 	other := &model{engine: m.engine}
 	for _, r := range m.rows {
+		if r.is("event", "open") {
+			other.rows = append(other.rows, r.only("time trading_day account event").with(row{"table": "openings"}))
+		}
 		if r.is("asset", asset) {
 			other.rows = append(other.rows, r.with(row{"asset": currency}))
 		}
@@ -854,7 +873,31 @@ func (m *model) statement(account uint64) (days []row) {
 		}
 	}
 	withoutOpenFigures(days, fills, money, updates)
+	isOpened := slices.ContainsFunc(own(m.rows), func(r row) bool { return r.is("event", "open") && show(r["trading_day"]) <= show(days[0]["day"]) })
+	if !isOpened {
+		withoutBeginning(days, money)
+	}
 	return days
+}
+
+// withoutBeginning removes from a statement the figures that take a first balance of 0 for granted.
+func withoutBeginning(days, money []row) {
+	for i, day := range days {
+		if i > 0 {
+			day["opening"] = days[i-1]["closing"]
+		}
+		states := func(r row) bool {
+			return r.is("trading_day", day["day"]) && (r["balance"] != nil || r.is("event", "balance"))
+		}
+		if !slices.ContainsFunc(money, states) {
+			day["opening"], day["closing"], day["unexplained"] = nil, nil, nil
+			continue
+		}
+		if day["unexplained"] == nil || day.number("unexplained").Sign() != 0 {
+			day["opening"], day["unexplained"] = nil, nil
+		}
+		return
+	}
 }
 
 // withoutOpenFigures removes from a statement what the records up to each day leave open. No account has a pair's other asset.
@@ -1003,14 +1046,14 @@ func (m *model) publicAnswers(middle time.Time) map[string][]row {
 		answers["from instruments"] = append(answers["from instruments"], row{"instrument": p.Instrument, "tick_size": p.Tick, "base": orNull(p.Base), "quote": orNull(p.Quote), "lot": orNull(p.Lot)})
 	}
 	answers["from positions_at"+at] = where(latest(m.of(middle, "account_updates"), "account instrument", "realised fees"), func(r row) bool {
-		isUnknown := r["long_today"] == nil && r["short_today"] == nil
+		isUnknown := r["long_today"] == nil || r["short_today"] == nil
 		return isUnknown || !isZeroOrNull(r, "long_today") || !isZeroOrNull(r, "short_today")
 	})
 	m.addBooks(answers, middle)
 	if !m.details {
 		return answers
 	}
-	answers[every+"busts"], answers[every+"asset_entries"] = m.of(end, "undoings"), m.of(end, "asset_entries")
+	answers[every+"busts"], answers[every+"asset_entries"] = each(m.of(end, "undoings"), withItsTrade), m.of(end, "asset_entries")
 	stated := latest(where(m.of(middle, "asset_entries"), func(r row) bool { return r.is("event", "balance") }), "account asset", "amount")
 	answers["from assets_at"+at] = each(stated, func(r row) row { return r.with(r.only("balance=amount")) })
 	answers["select time from trades where instrument = '"+changing+"'"] = where(m.standing(), func(r row) bool { return r.is("instrument", changing) })

@@ -58,7 +58,7 @@ func TestALaterDayChangesNoStatement(t *testing.T) {
 		{[]ch.Entry{pays(3), buys(3, "SPOT")}, []ch.Entry{ch.Balance{Account: 3, Total: d("699")}}, "1 0 ? 1 ? 0; 5 ? 0 0 699 ?"},
 		{[]ch.Entry{pays(4), coins(4), buys(4, "SPOT")}, []ch.Entry{ch.AccountUpdate{Instrument: "SPOT", Account: 4, Balance: d("699")}}, "1 0 -300 1 699 0; 5 699 0 0 699 0"},
 		{[]ch.Entry{pays(5), buys(5, "PERP")}, []ch.Entry{buys(5, "PERP"), ch.AccountUpdate{Instrument: "PERP", Account: 5, Balance: d("998"), Fees: d("2")}}, "1 0 0 1 999 0; 5 999 0 1 998 0"},
-		{[]ch.Entry{buys(6, "PERP")}, []ch.Entry{pays(6)}, "1 ? ? 1 ? ?; 5 ? 0 0 999 0"},
+		{[]ch.Entry{buys(6, "PERP")}, []ch.Entry{pays(6)}, "1 0 0 1 -1 0; 5 -1 0 0 999 0"},
 		{[]ch.Entry{pays(7), coins(7), buys(7, "LATE PAIR")}, []ch.Entry{buys(7, "LATE PAIR")}, "1 0 0 1 999 0; 5 999 -300 1 698 0"},
 	}
 	c := connectTo(t, Config{Client: m.shards})
@@ -67,8 +67,8 @@ func TestALaterDayChangesNoStatement(t *testing.T) {
 			from range(1, 8) a(id), statement(a.id) where `+where+" order by a.id, day")
 	}
 	var want []string
-	for _, a := range accounts {
-		m.publish(1, 21, a.first...)
+	for i, a := range accounts {
+		m.publish(1, 21, append(a.first, ch.Account{ID: uint64(i + 1), Participant: "p"})...)
 		want = append(want, a.want)
 	}
 	first := statements("true")

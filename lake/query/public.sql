@@ -3,10 +3,13 @@
 {{- define "unbusted trades"}}{{if .Busts}}(FROM temp.main.stored_trades WHERE internal_bust_of(global_seq, internal_key()) = 0){{else}}temp.main.stored_trades{{end}}{{end}}
 {{- define "standing trades"}}{{if .Continues}}(FROM {{template "unbusted trades" .}} WHERE NOT internal_is_repeated(global_seq)){{else}}{{template "unbusted trades" .}}{{end}}{{end}}
 
-{{- /* Each trade that was busted, at the time of its bust. Another engine's bust may leave out accounts and fees, or fit no trade. */}}
+{{- /* Each trade that was busted, at the time of its bust. Another engine's bust may leave out accounts and fees, or fit no trade.
+With the .View "whole", a row has the fields and data of its trade, where the bust has none in their place. */}}
 {{- define "busted trades"}}
 {{- if and .Foreign .Busts}}(
-  SELECT t.* REPLACE (b.time AS time, b.global_seq AS global_seq, b.seq AS seq, b.trading_day AS trading_day, b.fields AS fields, b.data AS data)
+  SELECT t.* REPLACE (b.time AS time, b.global_seq AS global_seq, b.seq AS seq, b.trading_day AS trading_day, {{if eq .View "whole"}}
+    CASE WHEN t.fields IS NULL OR b.fields IS NULL THEN coalesce(b.fields, t.fields) ELSE CAST(json_merge_patch(t.fields, b.fields) AS VARCHAR) END AS fields, coalesce(b.data, t.data) AS data
+    {{- else}}b.fields AS fields, b.data AS data{{end}})
   FROM (FROM temp.main.stored_trades WHERE internal_bust_of(global_seq, internal_key()) > 0) t
   JOIN temp.main.stored_busts b ON b.global_seq = internal_bust_of(t.global_seq, internal_key())
 ){{else}}temp.main.stored_busts{{end}}{{end}}
@@ -57,7 +60,7 @@ FROM {{template "standing trades" .}};
 
 CREATE OR REPLACE TEMP VIEW busts AS
 SELECT {{template "columns of a trade" .For ""}}
-FROM {{template "busted trades" .}};
+FROM {{template "busted trades" .For "whole"}};
 
 -- The side of a trade's maker or taker. In a trade without a taker, the buyer stands in the maker's columns.
 CREATE OR REPLACE TEMP MACRO internal_side(is_taker, taker_side) AS CASE is_taker = (taker_side = 'buy') WHEN true THEN 'buy' WHEN false THEN 'sell' END;

@@ -202,7 +202,7 @@ func TestAnIDWithANumberAndATextIsOneThing(t *testing.T) {
 		"select account, o.account_text, o.order_text from orders o join fills using (order_id, account)": "7 alice o-5",
 		"select count(*) from fills where account = '7'":                                                  "1",
 		"select event from order_life('o-5')":                                                             "order; trade",
-		"from fills where account = 'alice'":                                                              "refused: account_text",
+		"select trade_id from fills where account = 'alice'":                                              "1",
 	})
 }
 

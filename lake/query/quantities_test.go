@@ -98,7 +98,7 @@ func TestAStatementNeedsNoLotForAQuantity(t *testing.T) {
 		return trade
 	}
 	must(0, e.ListPairs(t.Context(), ch.Pair{Instrument: "ETH-USD", Base: "ETH", Quote: "USD"}))
-	e.publish(ch.Deposit{Account: 7, Amount: ch.MustDecimal("1000")}, ch.Balance{Account: 7, Asset: "ETH"})
+	e.publish(ch.Account{ID: 7, Participant: "p"}, ch.Deposit{Account: 7, Amount: ch.MustDecimal("1000")}, ch.Balance{Account: 7, Asset: "ETH"})
 	e.publish(buy("ETH-USD", 1, "0.2"), buy("ETH-USD", 1, "0.1"), ch.Bust(buy("ETH-USD", 1, "0.2")))
 	c := connectTo(t, e.Config)
 	const sums = "select sum(exchanged)::float8, arg_max(closing, day)::float8, sum(busted_trades) from statement(7)"
@@ -183,7 +183,7 @@ func TestEachAssetHasAStatement(t *testing.T) {
 		trade.TakerAccountText, trade.TakerFee, trade.TakerFeeAsset = "desk-1", d("0.01"), feeAsset
 		return trade
 	}
-	m.publish(1, 9, ch.Deposit{AccountText: "desk-1", Asset: "USDT", Amount: d("1000")}, ch.Balance{AccountText: "desk-1", Asset: "ETH", Total: d("0")})
+	m.publish(1, 9, ch.Account{IDText: "desk-1", Participant: "p"}, ch.Deposit{AccountText: "desk-1", Asset: "USDT", Amount: d("1000")}, ch.Balance{AccountText: "desk-1", Asset: "ETH", Total: d("0")})
 	m.publish(1, 10, buy("ETH-USDT", 1, "ETH"))
 	m.publish(2, 9, buy("BTC-USD", 2, ""))
 	m.publish(3, 9, buy("ETH-USDT", 3, "USDT"), buy("ETH-USDT", 4, "ETH"), ch.Bust(buy("ETH-USDT", 4, "ETH")), ch.Balance{AccountText: "desk-1", Asset: "ETH", Total: d("0.4")})

@@ -125,7 +125,7 @@ func (w *window) selectFiles(ctx context.Context, query string) error {
 	if err != nil {
 		return err
 	}
-	conditions := prune.Read([]byte(plan), standIn, prune.Context{Zone: w.zone, Rising: w.engine.rising, AnyBusted: w.engine.anyBusted})
+	conditions := prune.Read([]byte(plan), standIn, prune.Context{Zone: w.zone, Rising: w.engine.rising, AnyBusted: w.engine.anyBusted, Labelled: w.engine.labelled})
 	for _, r := range readings {
 		r.needed, r.planning = make(map[*tables.Table]selection), false
 		for t := range r.cut.lake {

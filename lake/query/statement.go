@@ -129,6 +129,7 @@ func (c *Conn) prepare(ctx context.Context, text string, types []string) (*State
 	if err != nil {
 		return nil, err
 	}
+	tokens = c.listsAsTexts(tokens, types)
 	s, err := d.prepareTyped(ctx, tokens, slices.Clone(types))
 	if err != nil && strings.HasPrefix(err.Error(), "Catalog Error") { // DuckDB suggests only names that are defined
 		if _, err := c.describer(ctx, everything); err != nil {

@@ -136,7 +136,7 @@ WITH updates AS NOT MATERIALIZED (
 )
 SELECT {{.ID "" "account"}}, instrument, {{template "position" .}}, realised, fees
 FROM {{if not .Foreign}}updates JOIN last USING (account, instrument, global_seq){{else}}last{{end}}
-WHERE {{if .Foreign}}coalesce(long_today <> 0 OR short_today <> 0, long_today IS NULL AND short_today IS NULL){{else}}long_today + long_history + short_today + short_history <> 0
+WHERE {{if .Foreign}}coalesce(long_today <> 0 OR short_today <> 0, true){{else}}long_today + long_history + short_today + short_history <> 0
   AND instrument NOT IN (SELECT instrument FROM temp.main.stored_trading_states WHERE base IS NOT NULL){{end}} ORDER BY account, instrument;
 
 -- The place of a cash movement's balance among those of its account. Another engine may open an account that has money already.

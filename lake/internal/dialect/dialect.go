@@ -52,6 +52,10 @@ func Rewrite(tokens []sqltext.Token, types []string) ([]sqltext.Token, error) {
 	if err != nil {
 		return nil, err
 	}
+	tokens, err = withQuietQuotients(tokens, types)
+	if err != nil {
+		return nil, err
+	}
 	tokens, err = withExactMeans(tokens, types)
 	if err != nil {
 		return nil, err
@@ -77,6 +81,8 @@ func (s *statement) rewriteAt(i int) {
 		s.realParameter(i)
 	case t.Kind == sqltext.Symbol:
 		s.rewriteSymbol(i)
+	case t.Name() == "fields":
+		s.wholeFields(i)
 	case s.at(i - 1).Is("."):
 		s.otherMean(i)
 	case t.Is("as"):
@@ -102,6 +108,9 @@ func (s *statement) rewriteSymbol(i int) {
 		s.resultRow(i)
 	case "*":
 		s.star(i)
+		s.buckets(i)
+	case "+", "-", "/":
+		s.buckets(i)
 	case "||":
 		s.joinedBytes(i)
 		s.joinedLists(i)
@@ -140,6 +149,7 @@ func (s *statement) rewriteCall(i int) {
 	switch s.at(i).Name() {
 	case "extract", "date_part", "datepart":
 		s.seconds(i)
+		s.epoch(i)
 		s.finite(i)
 	case "format":
 		s.format(i)
@@ -188,6 +198,7 @@ func (s *statement) rewriteCall(i int) {
 		s.texts[i] = standInPrefix + s.at(i).Name()
 	case "generate_series":
 		s.seriesOfDates(i)
+		s.seriesOfDays(i)
 		s.series(i)
 	case "list_avg":
 		s.otherMean(i)

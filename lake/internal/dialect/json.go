@@ -11,6 +11,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 )
 
 var arrowFunctions = map[string]string{"->": standInPrefix + "arrow", "->>": standInPrefix + "text_arrow"}
@@ -52,6 +54,39 @@ func (s *statement) isPlainField(json span, operator int) bool {
 	key, isPlain := s.plainText(span{operator + 1, s.valueEnd(operator + 1)})
 	isName := isPlain && key != "" && key[0] != '$' && key[0] != '/'
 	return isName && s.is(operator, "->>") && s.isOurColumn(json, "fields") && !s.is(operator+2, "->", "->>")
+}
+
+// wholeFields refuses the operators that would take the column fields for a text, or that DuckDB lacks for JSON.
+func (s *statement) wholeFields(i int) {
+	column := s.valueBefore(i + 1)
+	if !s.isOurColumn(column, "fields") || s.is(i+1, ".") {
+		return
+	}
+	if s.is(i+1, "::") && s.is(i+2, "json", "jsonb") {
+		column.last += 2
+	}
+	before, after := column.first-1, column.last+1
+	left, right := span{before, before - 1}, span{after + 1, s.valueEnd(after + 1)}
+	if s.endsValue(before - 1) {
+		left = s.valueBefore(before)
+	}
+	isFields := func(other span) bool { return s.at(other.last).Name() == "fields" }
+	mayBeObject := func(other span) bool {
+		text, _ := PlainText(s.at(other.first))
+		return isFields(other) || strings.HasPrefix(strings.TrimSpace(text), "{") || s.hasParameter(other) || s.hasWord(other, "json", "jsonb", "json_object", "to_json")
+	}
+	isCompared := s.is(after, "=", "<>", "!=") && !isFields(right) || s.is(before, "=", "<>", "!=") && !isFields(left) && !s.is(after, "->", "->>", "::") ||
+		s.is(after, "in") || s.is(after, "not") && s.is(after+1, "in")
+	isSearched := s.is(after, "@>", "<@") || s.is(before, "@>", "<@")
+	isJoined := s.is(after, "||") && mayBeObject(right) || s.is(before, "||") && mayBeObject(left) && !s.is(after, "->", "->>", "::")
+	switch {
+	case isCompared, isSearched:
+		s.refuse(RefusalError("fields is the text of an object, so it is not compared as a whole\nCompare its members, as in fields->>'tier' = 'vip' AND fields->>'desk' = '7'."))
+	case isJoined:
+		s.refuse(RefusalError("|| would join fields as a text\nWrite json_merge_patch(fields, '{\"a\": \"b\"}'), or concat(fields, x) for a text."))
+	case s.at(after).Kind == sqltext.Parameter: // a question mark has become one
+		s.refuse(RefusalError("? stands for a parameter\nWrite fields->>'tier' IS NOT NULL."))
+	}
 }
 
 // jsonPath rewrites a call of json_extract_path, json_extract_path_text or json_each.

@@ -12,6 +12,11 @@ CREATE OR REPLACE TEMP MACRO internal_as_rounded_list(x) AS CASE typeof(x)
 CREATE OR REPLACE TEMP MACRO internal_for_date_part(part, x, unit) AS date_part('microseconds', x) * unit,
   (part, x) AS CASE WHEN regexp_full_match(part, '(?i)s(ec(ond)?s?)?') THEN date_part('microseconds', x) / 1000000
   WHEN regexp_full_match(part, '(?i)(m|milli)s(ec(ond)?s?)?') THEN date_part('microseconds', x) / 1000 ELSE date_part(part, x) END;
+-- A year of an interval has 5.25 days beyond its months.
+CREATE OR REPLACE TEMP MACRO internal_for_epoch(x) AS
+  CAST(epoch_us(x) + CASE WHEN typeof(x) = 'INTERVAL' THEN year(TRY_CAST(x AS INTERVAL)) * 453600000000 ELSE 0 END AS DECIMAL(19, 0)) * 0.000001;
+CREATE OR REPLACE TEMP MACRO internal_as_series(x, first, final, step) AS CASE WHEN 'TIMESTAMP WITH TIME ZONE' NOT IN (typeof(first), typeof(final)) THEN x
+  WHEN internal_steps_clearly(TRY_CAST(first AS TIMESTAMPTZ), TRY_CAST(final AS TIMESTAMPTZ), CAST(step AS INTERVAL)) THEN x END;
 -- PostgreSQL rounds a half away from the year 2000, and DuckDB away from 1970.
 CREATE OR REPLACE TEMP MACRO internal_as_tie(x) AS CAST(x AS TIMESTAMP) -
   CASE WHEN CAST(x AS TIMESTAMP) BETWEEN '1970-01-01 00:00:00.000001' AND '2000-01-01' THEN INTERVAL '1 us' ELSE INTERVAL '0 us' END;
@@ -30,6 +35,9 @@ CREATE OR REPLACE TEMP MACRO internal_as_no_interval(x) AS CASE WHEN typeof(x) =
 CREATE OR REPLACE TEMP MACRO internal_as_double(x) AS CAST(x AS DOUBLE);
 CREATE OR REPLACE TEMP MACRO internal_as_number(x) AS nullif(x, 'NaN'::DOUBLE);
 CREATE OR REPLACE TEMP MACRO internal_as_even(x) AS CASE WHEN typeof(x) IN ('DOUBLE', 'FLOAT') THEN cast_to_type(internal_even(TRY_CAST(x AS DOUBLE)), coalesce(x, '')) ELSE x END;
+CREATE OR REPLACE TEMP MACRO internal_as_quiet(x, terms) AS CASE WHEN typeof(x) = 'DOUBLE' THEN cast_to_type(internal_quiet(TRY_CAST(x AS DOUBLE), terms), coalesce(x, '')) ELSE x END;
+CREATE OR REPLACE TEMP MACRO internal_as_dividend(x, divisor) AS CASE WHEN regexp_full_match(typeof(x) || typeof(divisor), '(U?(TINY|SMALL|BIG)?INT(EGER)?){2}')
+  THEN error('/ keeps the fraction of two integers, so this would make no steps' || chr(10) || 'Write a // b to drop the fraction, or a::numeric / b to keep it.') ELSE x END;
 CREATE OR REPLACE TEMP MACRO internal_as_no_half(x) AS CASE WHEN typeof(x) IN ('DOUBLE', 'FLOAT') AND abs(TRY_CAST(x AS DOUBLE)) % 2 = 0.5
   THEN error('a half is rounded, which goes away from zero for a numeric, and to the even number for a float' || chr(10) ||
              'Say which it is: write round(x::numeric), or round(x::float8).') ELSE x END;
@@ -79,7 +87,9 @@ CREATE OR REPLACE TEMP MACRO internal_as_sorted(x) AS list_sort(x);
 CREATE OR REPLACE TEMP MACRO internal_for_string_agg(x, separator) AS list_aggregate(list_sort(x), 'string_agg', separator);
 CREATE OR REPLACE TEMP MACRO internal_as_separator(x) AS coalesce(x, '');
 CREATE OR REPLACE TEMP MACRO internal_for_array_to_string(list, separator) AS
-  CASE WHEN list IS NOT NULL AND separator IS NOT NULL THEN coalesce(list_aggregate([internal_as_text(#x) FOR #x IN list], 'string_agg', separator), '') END;
+  CASE WHEN list IS NOT NULL AND separator IS NOT NULL THEN coalesce(list_aggregate([internal_as_text(#x) FOR #x IN list], 'string_agg', separator), '') END,
+  (list, separator, null_text) AS
+  CASE WHEN list IS NOT NULL AND separator IS NOT NULL THEN coalesce(list_aggregate([coalesce(internal_as_text(#x), null_text) FOR #x IN list], 'string_agg', separator), '') END;
 CREATE OR REPLACE TEMP MACRO internal_as_members(x) AS coalesce(x, [NULL]);
 CREATE OR REPLACE TEMP MACRO internal_as_place(x) AS CASE WHEN contains(typeof(x), 'INT') AND TRY_CAST(x AS BIGINT) < 0
   THEN error('a subscript is negative' || chr(10) || 'To count from the end, write list_extract(x, -1) or list_slice(x, -2, -1).') ELSE x END;

@@ -138,16 +138,25 @@ func (s *statement) timeLiteral(i int, convert func(string) (string, error)) {
 
 // timeOfText converts the value of a cast to a time, if that may be a text.
 func (s *statement) timeOfText(value span) {
-	isTime := s.has(value, func(i int) bool {
+	namesTime := s.has(value, func(i int) bool {
 		return s.at(i).Name() == "time" || s.is(i, "trading_day", "interval", "now", "date_trunc", "date", "timestamp", "timestamptz", "current_date", "current_timestamp")
 	})
 	switch {
-	case isTime, s.isConstant(value), s.is(value.first, "null"):
+	case namesTime && !s.has(value, s.mayMakeText), s.isConstant(value), s.is(value.first, "null"):
 	case s.meetsEventTime(s.withCasts(value)):
 		s.wrap(value, "time")
 	default:
 		s.wrap(value, "rounded_time")
 	}
+}
+
+// mayMakeText reports whether a token may make a text of an expression that names a time.
+func (s *statement) mayMakeText(i int) bool {
+	if s.isCall(i) && s.endsValue(i) {
+		return !s.is(i, "now", "date_trunc", "date_bin", "time_bucket", "timezone", "min", "max", "cast", "timestamp", "timestamptz")
+	}
+	isOwnColumn := s.aliases[s.at(i).Name()] && !s.is(i-1, "::", "as") && s.at(i+1).Kind != sqltext.String
+	return isOwnColumn || s.is(i, "||", "->>", "text", "varchar", "case", "select")
 }
 
 // zoneAt returns the time zone of the AT TIME ZONE or the call that begins at i.
@@ -218,6 +227,29 @@ func (s *statement) seriesOfDates(call int) {
 	}
 }
 
+// calendarStep matches the text of an interval with days or months.
+var calendarStep = regexp.MustCompile(`(?i)\d *(d|w|mon|y)`)
+
+// seriesOfDays refuses a series of days that meets an hour which the clock shows twice.
+func (s *statement) seriesOfDays(call int) {
+	each := s.arguments(call)
+	if len(each) != 3 || !calendarStep.MatchString(s.written(each[2])) || s.hasParameter(each[2]) || s.hasWord(s.inside(call+1), "select") {
+		return
+	}
+	isOpen := func(bound span) bool {
+		return s.at(bound.first).Kind == sqltext.Parameter && bound.len() == 1 && s.typeOf(s.at(bound.first)) == ""
+	}
+	if isOpen(each[0]) || isOpen(each[1]) {
+		return
+	}
+	for _, bound := range each[:2] {
+		if s.at(bound.first).Kind != sqltext.String || bound.len() > 1 {
+			s.enclose(bound, " "+wrapperPrefix+"series(", ", "+s.written(s.inside(call+1))+")")
+			return
+		}
+	}
+}
+
 // longUnit matches the units that begin with the year 2001 in PostgreSQL, and with 2000 in DuckDB.
 var longUnit = regexp.MustCompile(`(?i)^(cent|mils?$|millen)`)
 
@@ -263,6 +295,16 @@ func (s *statement) seconds(call int) {
 		unit = "0.001"
 	}
 	s.texts[part], s.texts[part+1], s.texts[s.ends[call+1]] = quote(strings.Trim(m[0], "'")), ",", ", "+unit+")"
+}
+
+// epoch makes extract(epoch FROM x) a decimal. As a dividend it stays a float, which is quicker, and which its quotient is anyway.
+func (s *statement) epoch(call int) {
+	part, end := call+2, s.ends[call+1]
+	isEpoch := strings.EqualFold(strings.Trim(s.at(part).Text, "'"), "epoch")
+	isDividend := s.is(end+1, "/") && !s.is(call-1, "*", "/")
+	if isEpoch && s.is(call, "extract") && s.is(part+1, "from") && !isDividend {
+		s.texts[call], s.texts[part], s.texts[part+1] = standInPrefix+"epoch", " ", ""
+	}
 }
 
 // finite refuses a part of infinity, which is null in DuckDB. The time is the last argument of the call.

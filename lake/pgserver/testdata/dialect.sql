@@ -118,7 +118,23 @@ regexp_replace('abcd', '(a|a.)(c|bcd)(d*)', '\1,\2,\3'), regexp_replace('abc', '
 to_json(date '0001-01-01' - 400), to_json(timestamp '0001-01-01 10:30:00.5' - interval '2 years'), to_json(array[timestamptz '0001-01-01 10:30Z' - interval '2 years']), to_json(date '2026-12-14'), to_json(date 'infinity')
 to_json(timetz '10:30:00+02'), to_json(timetz '10:30:00.5-05:30'), to_json(time '10:30')
 x::timestamp[], cast(x as timestamptz[]), string_to_array(y, ',')::time[], (array[y] || array[y])::interval[], array[y]::time[]::time[], null::time[] from (values (array['2026-12-14 10:30:05.1234567'], '10:30:59.9999996'), (null, null)) v(x, y)
+b / a - 1 > 0.05, b / a - 1 >= 0.05, (b / a - 1) * 100 = 5, 100.10 / 100 - 1 >= 0.001, abs(1 - b / a) <= 0.05, (100.05 / a - 1) * 10000 >= 5, b / a - 1.000000000001 < 0.05 from (values (100.00, 105.00)) v(a, b)
+count(*) filter (where p / 100 * 100 <> p), count(*) filter (where p / 4 - 1000 > (p - 4000) / 4) from (select n * 0.01 as p from generate_series(1, 2000) n) t
+r - 1 > 0.05, c > 0.05, m - 1 > 0.05 from (select b / a as r, b / a - 1 c, avg(b * 0.01) over () as m from (values (100.00, 105.00)) v(a, b)) t
+p / lag(p) over (order by n) - 1 > 0.05, -p / 100 + 1 < -0.05, p / 100 - null, p / 2::float8 - 1 from (values (1, 100.00), (2, 105.00)) v(n, p)
+a / 2 - b, a / 2 - b + 1, sum(a) / 2 - 1 from (values (1.5, 2)) v(a, b) group by a / 2 - b having a / 2 - b < 0
+a + (b - a) * (1 / 2.0), (b - a) * (1 / 2.0 + 1) from (values (timestamp '2026-12-14', timestamp '2026-12-15')) v(a, b)
+extract(epoch from b) - extract(epoch from a) = 0.001, (extract(epoch from b) * 1e9)::bigint, floor(extract(epoch from b) / 60) * 60 = 1797244200, to_timestamp(extract(epoch from b)), a + extract(epoch from b - a) * interval '1 second' from (values (timestamptz '2026-12-14 10:30:05.123Z', timestamptz '2026-12-14 10:30:05.124Z')) v(a, b)
+extract(epoch from interval '-14 months 1 day 0.000001 s')::text, extract('epoch' from date '9999-12-31')::text, extract(epoch from time '10:30:00.5')::text, extract(epoch from max(t))::text, extract(epoch from null::date) from (values (timestamp '9999-12-31 10:30:05.123457')) v(t)
+(n / 2.0) * interval '1 min', n::numeric / 2 * 2 = n, extract(minute from t) / 4 * interval '4 min' from (values (7, time '10:07')) v(n, t)
+(date || ' ' || time)::timestamp, (j->>'time')::timestamp, concat(date, ' ', time)::timestamptz, stamp::timestamp from (values ('2026-12-14', '10:30:05.1234567', '{"time": "2026-12-14 10:30:05.1234567"}'::json, '2026-12-14 10:30:05.1234567')) v(date, time, j, stamp)
+(now()::date::text || ' 10:30:05.1234567')::timestamp::time, "date"::timestamp from (values ('2026-12-14 10:30:05.1234567')) v(date)
+array_to_string(array[1, null], ',', '-'), array_to_string(array[1, null], ',', null)
 -- ambiguous
+date_trunc('hour', t) + (extract(minute from t)::int / 5) * interval '5 min' from (values (timestamp '2026-12-14 10:07')) v(t) -- a // b
+interval '5 min' * (n / 5) from (values (7)) v(n) -- a // b
+1 + n / 5 * 5 from (values (7)) v(n) -- a // b
+m * (n / m) from (values (7, 5)) v(n, m) -- a // b
 'abc' similar to 'a.c' -- regexp_full_match
 timestamptz '2026-07-14 10:30Z' at time zone 'CET' -- Europe/Brussels
 timezone('ist', timestamp '2026-07-14 10:30') -- Asia/Kolkata
@@ -171,7 +187,9 @@ timestamp '2026-12-14 10:30 pm' -- 0 to 23
 timestamp '2026-12-14 10:30:05.678'::timestamp(1) -- timestamp(3)
 3 between symmetric 5 and 1
 'abc' like any(array['x%', 'a%'])
-regexp_match('a1b22', '\d+')
+regexp_match('a1b22', '\d+') -- regexp_extract
+sum(x) from (values (interval '1 day')) v(x) -- sum(extract(epoch
+'{}'::jsonb -- Write json
 '{"a": [5, 6]}'::jsonb #>> '{a,1}'
 json_agg(x) ->> 1 from (values (1), (2)) v(x)
 encode('ab'::bytea, 'hex')

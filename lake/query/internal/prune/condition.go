@@ -33,6 +33,8 @@ type Context struct {
 	Rising func(name, argument string) func(micros int64) int64
 	// AnyBusted returns whether BustOf(global_seq, key) is above 0 for some number in a range, or nil if that is unknown.
 	AnyBusted func(key string) func(first, last int64) bool
+	// Labelled returns the numbers for which Label(number, NULL, key) is a text.
+	Labelled func(key, text string) (numbers []int64, isKnown bool)
 }
 
 // Condition selects rows. The zero value selects all. It is not goroutine-safe.

@@ -23,6 +23,14 @@ func (c Context) compareThrough(e *expression, op string, constant value) (_ Con
 			}
 		}
 		return anyOf(each...), true
+	case e.Function.last() == Label && len(e.Children) == 3 && isText && op == "=" && c.Labelled != nil:
+		key, _ := e.Children[2].Constant.text()
+		numbers, isKnown := c.Labelled(key, text)
+		each := []Condition{c.compare(e.Children[1], op, constant)}
+		for _, n := range numbers {
+			each = append(each, c.compare(e.Children[0], op, value{Type: e.Children[0].Result, Value: strconv.AppendInt(nil, n, 10)}))
+		}
+		return anyOf(each...), isKnown
 	case printsNumber && isText && op == "=":
 		n, err := strconv.ParseInt(text, 10, 64)
 		if err != nil || strconv.FormatInt(n, 10) != text {
@@ -33,6 +41,9 @@ func (c Context) compareThrough(e *expression, op string, constant value) (_ Con
 	}
 	return Condition{}, false
 }
+
+// Label is the SQL function (stored number of an account, its text, key) that returns the text, or else the number's only one.
+const Label = "internal_label"
 
 // BustOf is the SQL function (global_seq of a trade, key) that returns the global_seq of the trade's bust, or 0.
 const BustOf = "internal_bust_of"
