@@ -85,7 +85,9 @@ type entry struct {
 	time    int64
 	records int // about as many as it was made from
 
-	isRepeated bool // an imported trade that an engine has too
+	// isLeftOut marks an imported trade that was taken back, or that an engine has too. It stays on the sheet, because its time
+	// lets a page go on in the other clusters.
+	isLeftOut bool
 }
 
 // sheet is a page of one cluster. It has all ranks from next on, up to the one that was asked for.
@@ -105,25 +107,40 @@ func (s *sheet) cut(n int) {
 
 // fitting returns how many entries fit into a page.
 func (s *sheet) fitting(limit int) int {
-	records := 0
+	shown, records := 0, 0
 	for i := range s.entries {
-		records += s.entries[i].records
-		if i == limit || records > pageRecordsMax {
+		if s.entries[i].isLeftOut {
+			continue
+		}
+		shown, records = shown+1, records+s.entries[i].records
+		if shown > limit || records > pageRecordsMax {
 			return i
 		}
 	}
 	return len(s.entries)
 }
 
-// addTo appends an entry to a page.
+// leftOut counts the entries that no page shows.
+func (s *sheet) leftOut() (n int) {
+	for i := range s.entries {
+		if s.entries[i].isLeftOut {
+			n++
+		}
+	}
+	return n
+}
+
+// addTo appends an entry to a page, unless it is left out.
 func (e *entry) addTo(page *feedpb.Page, cluster string) {
-	if e.order != nil {
+	switch {
+	case e.isLeftOut:
+	case e.order != nil:
 		e.order.Cluster = cluster
 		page.Orders = append(page.Orders, e.order)
-		return
+	default:
+		e.found.Cluster = cluster
+		page.Found = append(page.Found, e.found)
 	}
-	e.found.Cluster = cluster
-	page.Found = append(page.Found, e.found)
 }
 
 // lookUp needs a Source with knowledge. Errors have a gRPC status.
@@ -180,13 +197,13 @@ func (l *looking) fill(ctx context.Context) error {
 	case l.q.Lookup == OrderStates:
 		searchOn = l.addOrders
 	case l.q.subject() == marketTrades && l.isOfImports():
-		return l.addImportedTrades(ctx)
+		searchOn, l.twin = l.addImportedTrades, new(twin)
 	}
 	for range searchesMax {
 		if err := searchOn(ctx); err != nil {
 			return err
 		}
-		if l.next == 0 || len(l.entries) >= l.q.limit() || l.fitting(l.q.limit()) < len(l.entries) {
+		if l.next == 0 || len(l.entries)-l.leftOut() >= l.q.limit() || l.fitting(l.q.limit()) < len(l.entries) {
 			break
 		}
 	}
@@ -221,9 +238,12 @@ type looking struct {
 
 // query returns the search for the events below next. One event more shows whether a page is the last.
 func (l *looking) query() *storagepb.FindQuery {
-	q := l.q
+	q, limit := l.q, l.q.limit()
+	if l.leftOut() > 0 { // an import is taken back whole, so many more may follow
+		limit = pageEventsMax
+	}
 	return &storagepb.FindQuery{
-		Sought: q.subject().sought, Id: q.number(), Instrument: l.stream, Before: l.next.before(), Since: q.Since, Until: q.Until, Limit: uint32(q.limit() + 1),
+		Sought: q.subject().sought, Id: q.number(), Instrument: l.stream, Before: l.next.before(), Since: q.Since, Until: q.Until, Limit: uint32(limit + 1),
 	}
 }
 
@@ -257,13 +277,18 @@ func (l *looking) addEvents(ctx context.Context) error {
 
 // addImportedTrades adds a market's trades by their times, because files are imported in any order.
 func (l *looking) addImportedTrades(ctx context.Context) error {
-	h, err := l.findInLake(ctx, &lakeSearch{query: l.query(), byTime: true})
+	query := l.query()
+	h, err := l.findInLake(ctx, &lakeSearch{query: query, byTime: true})
 	if err != nil {
 		return err
 	}
+	first := len(l.entries)
 	l.next, l.isByTime = newest, true
 	err = l.addHits(ctx, h)
-	slices.SortStableFunc(l.entries, func(a, b entry) int { return cmp.Compare(b.time, a.time) })
+	slices.SortStableFunc(l.entries[first:], func(a, b entry) int { return cmp.Compare(b.time, a.time) })
+	if isFull := len(h.events) >= int(query.Limit); isFull && len(l.entries) > first { // such a search has no floor
+		l.next = l.entries[len(l.entries)-1].rank
+	}
 	return err
 }
 
@@ -277,7 +302,7 @@ func (l *looking) addHits(ctx context.Context, h *hits) error {
 	l.entries = slices.Grow(l.entries, len(events))
 	l.slab.Expect(len(events))
 	for i, e := range events {
-		if e != nil && l.q.covers(e.Time) {
+		if e != nil && l.q.covers(e.Time) && !isImportsBust(&h.events[i][0]) {
 			l.add(e, len(h.events[i]))
 		}
 	}

@@ -1,7 +1,7 @@
 package feed
 
 // This file finds the bust of each trade on a page, by the rule of package busts.
-// The bust of an import has no id, and states its trade's global sequence number in place of the maker's order.
+// The bust of an import has no id, and states its trade's global sequence number in place of the maker's order. No page has it, or its trade.
 
 import (
 	"cmp"
@@ -46,7 +46,7 @@ func (l *looking) addBusts(ctx context.Context, h *hits, first int) error {
 		b := rs[0].TradeExecuted()
 		key := keyOf(&rs[0])
 		if b.TradeID == 0 {
-			p.undone[b.MakerOrderID], p.referents[b.GlobalSeq] = rs, referent{undoes: b.MakerOrderID}
+			p.undone[b.MakerOrderID] = rs
 		} else if !settled[key] {
 			n, err := l.findNamesakes(ctx, key, 0)
 			if err == nil {
@@ -67,6 +67,10 @@ func (l *looking) addBusts(ctx context.Context, h *hits, first int) error {
 		if bust == nil || f.Event.GetTrade() == nil {
 			continue
 		}
+		if isImportsBust(&bust[0]) {
+			l.entries[i].isLeftOut = true
+			continue
+		}
 		events, err := l.convertAll(ctx, [][]record.Record{bust}, l.Viewer)
 		if err != nil {
 			return err
@@ -74,10 +78,6 @@ func (l *looking) addBusts(ctx context.Context, h *hits, first int) error {
 		f.Bust = events[0]
 		l.entries[i].records += len(bust)
 		l.describe(f.Bust, p)
-		if isImportsBust(&bust[0]) {
-			trade, b := f.Event.GetTrade(), f.Bust.GetBust()
-			b.TradeId, b.TradeText, b.MakerOrderId = trade.TradeId, trade.TradeText, trade.MakerOrderId
-		}
 	}
 	return nil
 }

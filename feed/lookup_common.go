@@ -84,7 +84,7 @@ func timeOfLast(shares []*share, limit int) (time int64, isFull bool) {
 	var times []int64
 	for _, s := range shares {
 		for i := range s.entries {
-			if !s.entries[i].isRepeated {
+			if !s.entries[i].isLeftOut {
 				times = append(times, s.entries[i].time)
 			}
 		}
@@ -198,10 +198,13 @@ type searchable interface {
 func (s *share) search(ctx context.Context, permit Permit, q *Question) error {
 	from, err := s.source(ctx, permit)
 	if err == nil {
+		q, err = s.withAlias(ctx, permit, q)
+	}
+	if err == nil {
 		s.sheet, err = from.(searchable).sheet(ctx, Viewer{All: true}, q, s.before)
 	}
 	if err == nil {
-		err = s.markRepeated(ctx, permit)
+		err = s.markRepeated(ctx, permit, q)
 	}
 	if err != nil {
 		return status.Errorf(status.Code(err), "cluster %s: %s", s.Name, status.Convert(err).Message())
@@ -221,13 +224,14 @@ func joinShares(shares []*share, limit int) *feedpb.Page {
 		if s == nil {
 			break
 		}
-		records += s.entries[s.taken].records
+		e := &s.entries[s.taken]
+		if !e.isLeftOut {
+			records += e.records
+		}
 		if records > pageRecordsMax {
 			break
 		}
-		if !s.entries[s.taken].isRepeated {
-			s.entries[s.taken].addTo(page, s.Name)
-		}
+		e.addTo(page, s.Name)
 		s.taken++
 	}
 	var next, omissions []string

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
@@ -112,15 +113,12 @@ func (c *Common) pairWithEngines(q *Question, shares []*share) {
 	})
 }
 
-// markRepeated sets entry.isRepeated. Those entries stay on the sheet, because their times let a page go on in the other clusters.
-func (s *share) markRepeated(ctx context.Context, permit Permit) error {
+// eachEngine stops at the first error.
+func (s *share) eachEngine(ctx context.Context, permit Permit, ask func(searchable) error) error {
 	for _, engine := range s.engines {
-		if len(s.entries) == 0 {
-			break
-		}
 		from, err := engine.source(ctx, permit)
 		if err == nil {
-			err = markTradesOf(ctx, from.(searchable), s.entries)
+			err = ask(from.(searchable))
 		}
 		if err != nil {
 			return status.Errorf(status.Code(err), "compare with the cluster %s: %s", engine.Name, status.Convert(err).Message())
@@ -129,8 +127,60 @@ func (s *share) markRepeated(ctx context.Context, permit Permit) error {
 	return nil
 }
 
+// withAlias sets Question.alias from the account's last fill in an engine. A file has only the number or only the text.
+func (s *share) withAlias(ctx context.Context, permit Permit, q *Question) (*Question, error) {
+	if q.Lookup != Fills {
+		return q, nil
+	}
+	aliased := *q
+	err := s.eachEngine(ctx, permit, func(engine searchable) error {
+		last, err := engine.sheet(ctx, Viewer{All: true}, &Question{Lookup: Fills, ID: q.ID, Text: q.Text, Limit: 1}, newest)
+		if err != nil || len(last.entries) == 0 {
+			return err
+		}
+		f := last.entries[0].found
+		switch number, text := partyOf(cmp.Or(f.Event.GetTrade(), f.Event.GetBust()), f.Role, Fills); {
+		case number != q.number():
+			aliased.alias = cmp.Or(aliased.alias, number)
+		case text != "" && record.TextID(text) != number:
+			aliased.alias = cmp.Or(aliased.alias, record.TextID(text))
+		}
+		return nil
+	})
+	return &aliased, err
+}
+
+// partyOf returns the id by which Fills or OrderEvents finds a side of a trade.
+func partyOf(t *feedpb.Trade, role feedpb.Found_Role, by Lookup) (number uint64, text string) {
+	switch isMaker := role == feedpb.Found_ROLE_MAKER; {
+	case by == Fills && isMaker:
+		return t.GetMakerAccount(), t.GetMakerAccountText()
+	case by == Fills:
+		return t.GetTakerAccount(), t.GetTakerAccountText()
+	case isMaker:
+		return t.GetMakerOrderId(), t.GetMakerOrderText()
+	}
+	return t.GetTakerOrderId(), t.GetTakerOrderText()
+}
+
+// wouldFind reports whether a question finds an engine's copy of a trade that it has found among the imports.
+func (q *Question) wouldFind(t *feedpb.Trade) bool {
+	return q.Lookup == Trades || slices.ContainsFunc([]feedpb.Found_Role{feedpb.Found_ROLE_MAKER, feedpb.Found_ROLE_TAKER}, func(role feedpb.Found_Role) bool {
+		number, text := partyOf(t, role, q.Lookup)
+		return q.names(number, text) || number != 0 && number == q.alias
+	})
+}
+
+// markRepeated leaves out the trades that the question finds in an engine too.
+func (s *share) markRepeated(ctx context.Context, permit Permit, q *Question) error {
+	if s.leftOut() == len(s.entries) {
+		return nil
+	}
+	return s.eachEngine(ctx, permit, func(engine searchable) error { return markTradesOf(ctx, engine, q, s.entries) })
+}
+
 // markTradesOf asks the engine for single trades only in the markets that it has traded in the entries' time. Mostly there are none.
-func markTradesOf(ctx context.Context, engine searchable, entries []entry) error {
+func markTradesOf(ctx context.Context, engine searchable, q *Question, entries []entry) error {
 	byTime := func(a, b entry) int { return cmp.Compare(a.time, b.time) }
 	first, last := slices.MinFunc(entries, byTime).time, slices.MaxFunc(entries, byTime).time
 	hasTraded := make(map[string]func() (bool, error))
@@ -138,35 +188,50 @@ func markTradesOf(ctx context.Context, engine searchable, entries []entry) error
 	all.SetLimit(callsAtOnce)
 	for i := range entries {
 		e := entries[i].found.GetEvent()
-		trade := e.GetTrade()
-		if trade.GetTradeId() == 0 || entries[i].isRepeated {
+		if e.GetTrade().GetTradeId() == 0 || entries[i].isLeftOut {
 			continue
 		}
 		if hasTraded[e.Instrument] == nil {
 			hasTraded[e.Instrument] = sync.OnceValues(func() (bool, error) {
-				return hasTrade(ctx, engine, around(e.Instrument, 0, first, last), func(*feedpb.Trade) bool { return true })
+				return hasTrade(ctx, engine, around(e.Instrument, first, last), func(*feedpb.Trade) bool { return true })
 			})
 		}
 		overlaps := hasTraded[e.Instrument]
 		all.Go(func() error {
-			if does, err := overlaps(); err != nil || !does {
-				return err
+			does, err := overlaps()
+			if err == nil && does {
+				entries[i].isLeftOut, err = hasCopy(ctx, engine, q, e)
 			}
-			hasItsAmounts := func(own *feedpb.Trade) bool {
-				return mayEqual(own.Price, trade.Price) && mayEqual(own.Quantity, trade.Quantity)
-			}
-			has, err := hasTrade(ctx, engine, around(e.Instrument, trade.TradeId, e.Time, e.Time), hasItsAmounts)
-			entries[i].isRepeated = has
 			return err
 		})
 	}
 	return all.Wait()
 }
 
-// around asks for a market's trades near a span of time. The id 0 stands for any.
-func around(instrument string, id uint64, first, last int64) *Question {
+// hasCopy reports whether an engine has an imported trade in a form that a question finds.
+func hasCopy(ctx context.Context, engine searchable, q *Question, imported *feedpb.Event) (bool, error) {
+	trade := imported.GetTrade()
+	isCopy := func(own *feedpb.Trade) bool {
+		return hasID(own, trade) && mayEqual(own.Price, trade.Price) && mayEqual(own.Quantity, trade.Quantity) && q.wouldFind(own)
+	}
+	near := around(imported.Instrument, imported.Time, imported.Time)
+	byID := *near
+	byID.Text = trade.TradeText
+	if byID.Text == "" {
+		byID.ID = trade.TradeId
+	}
+	has, err := hasTrade(ctx, engine, &byID, isCopy)
+	if isUnlinked := status.Code(err) == codes.FailedPrecondition && byID.Text != ""; isUnlinked { // see explainDoubt
+		near.Limit = pageEventsMax
+		return hasTrade(ctx, engine, near, isCopy)
+	}
+	return has, err
+}
+
+// around asks for a market's trades near a span of time.
+func around(instrument string, first, last int64) *Question {
 	slack := imports.ClockSlack.Nanoseconds()
-	return &Question{Lookup: Trades, Instrument: instrument, ID: id, Since: first - slack + 1, Until: last + slack, Limit: 1}
+	return &Question{Lookup: Trades, Instrument: instrument, Since: first - slack + 1, Until: last + slack, Limit: 1}
 }
 
 func hasTrade(ctx context.Context, engine searchable, q *Question, fits func(*feedpb.Trade) bool) (bool, error) {

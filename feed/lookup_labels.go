@@ -51,6 +51,8 @@ func (l *looking) addTwin(ctx context.Context, h *hits, query *storagepb.FindQue
 func (l *looking) twinOfQuestion(ctx context.Context) (twin, error) {
 	id := catalog.ID{Kind: l.q.subject().kind, Number: l.q.number()}
 	switch {
+	case l.q.alias != 0:
+		return twin{number: l.q.alias}, nil
 	case id.Number == 0:
 		return twin{}, nil
 	case l.q.isByText():

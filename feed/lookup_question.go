@@ -86,6 +86,8 @@ type Question struct {
 	// For OrderStates, whose ID or Text is the account; see feedpb.OrderStatesRequest.
 	Order, ClientOrder string
 	Open               bool
+
+	alias uint64 // for a search of imports, the twin that an engine has given the account; or 0
 }
 
 func (q *Question) subject() *subject {

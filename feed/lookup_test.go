@@ -153,6 +153,7 @@ func tradesOf(t *testing.T, list string) *traded {
 		if _, err := fmt.Sscan(strings.ReplaceAll(text, ",", " "), &e.Instrument, &trade.TradeId, &trade.Price, &e.Time); err != nil {
 			t.Fatal(err)
 		}
+		trade.MakerAccount = 1
 		trade.Price, trade.Quantity, _ = strings.Cut(trade.Price, "×")
 		e.Time, e.Body = 17e17+e.Time*1e9, &feedpb.Event_Trade{Trade: trade}
 		c.trades = append(c.trades, e)

@@ -37,9 +37,9 @@ func (d *definition) from(c *cut, name string) string {
 	return "temp.main." + c.of.prefix + name
 }
 
-// ownMarkets returns the query for the instruments of an import that are the venue's own.
+// ownMarkets returns the query for the instruments of an import that are the venue's own. The last listing with fields decides.
 func (d *definition) ownMarkets(c *cut) string {
-	return fmt.Sprintf("SELECT instrument FROM %s WHERE fields = %s", d.from(c, storedName(tables.TermsTable)), quote(record.MakeOwnFields(foreign.OwnVenue()).String()))
+	return fmt.Sprintf("SELECT instrument FROM %s GROUP BY instrument HAVING arg_max(fields, seq) = %s", d.from(c, storedName(tables.TermsTable)), quote(record.MakeOwnFields(foreign.OwnVenue()).String()))
 }
 
 // tradeTimes bounds the times of a cut's trades, in microseconds. first is above last if it has none.
@@ -67,12 +67,15 @@ func (c *cut) repeated(cuts []*cut) *definition {
 		if first >= last+slack {
 			continue
 		}
-		trades := storedName(tables.Trades)
+		trades, ids := storedName(tables.Trades), "trade_id"
+		if e.ids.HasLabels("trade_id") { // a file may have either
+			ids = "unnest([trade_id, text_id(trade_text)])"
+		}
 		conditions = append(conditions, fmt.Sprintf(`imported IN (SELECT h.global_seq FROM (FROM %s WHERE time > make_timestamptz(%d::BIGINT) AND trade_id <> 0) h
-			SEMI JOIN (FROM %s WHERE time < make_timestamptz(%d::BIGINT)) e
+			SEMI JOIN (SELECT instrument, time, price, quantity, %s AS trade_id FROM %s WHERE time < make_timestamptz(%d::BIGINT)) e
 			ON h.instrument = e.instrument AND h.trade_id = e.trade_id AND h.price = e.price AND coalesce(h.quantity = e.quantity, true)
 			AND abs(epoch_us(h.time) - epoch_us(e.time)) < %d)`,
-			d.from(c, trades), first-slack, d.from(e, trades), last+slack, slack))
+			d.from(c, trades), first-slack, ids, d.from(e, trades), last+slack, slack))
 	}
 	d.text, d.form = createMacro+c.of.prefix+repeatedMacro+"(imported) AS ("+strings.Join(conditions, " OR ")+")", c.form
 	return d

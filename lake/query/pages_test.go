@@ -413,25 +413,42 @@ func TestTradesIncludeThoseOfImports(t *testing.T) {
 	}
 }
 
-func TestAnImportedTradeThatWasTakenBackHasItsBust(t *testing.T) {
+func TestWhatAnImportHasTakenBackIsOnNoPage(t *testing.T) {
 	long.Scenario(t)
 	s, lake := tradingShards(t), must(warehouse.Open(t.Context(), t.TempDir(), warehouse.Options{}))
 	w := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), Shards: must(s.WriteMap()), BacklogBytes: 35 << 20, Engine: "history"}))
 	defer w.Close()
-	trade := ch.Trade{Instrument: "IF2501", ID: 1, Price: ch.MustDecimal("10"), Quantity: ch.MustDecimal("1"), TakerSide: ch.Buy}
-	byID := feed.Question{Lookup: feed.Trades, ID: 1, Limit: 5}
-	must(0, errors.Join(w.Publish(1, trade), w.WaitDurable(t.Context())))
-	first, bust := wholeAnswer(t, lookupsInShards(t, must(s.WriteMap()), ""), byID).Found[0].Event.GlobalSeq, ch.Bust(trade)
-	bust.ID, bust.MakerOrderID = 0, first
-	must(0, errors.Join(w.Publish(2, bust, trade), w.Close()))
+	const count = 2100 // more than one page searches
+	trade := ch.Trade{Instrument: "IF2501", Price: ch.MustDecimal("10"), Quantity: ch.MustDecimal("1"), TakerSide: ch.Buy, TakerAccount: 7}
+	for trade.ID = 1; trade.ID <= count; trade.ID++ {
+		must(0, w.Publish(trade.ID, trade))
+	}
+	must(0, w.WaitDurable(t.Context()))
+	inShards, bust := lookupsInShards(t, must(s.WriteMap()), ""), ch.Bust(trade)
+	bust.ID, bust.TakerAccount = 0, 0
+	for _, f := range wholeAnswer(t, inShards, feed.Question{Lookup: feed.Fills, ID: 7, Limit: 1000}).Found {
+		if id := f.Event.GetTrade().TradeId; id != 1 && id != count-5 {
+			bust.MakerOrderID = f.Event.GlobalSeq
+			must(0, w.Publish(w.Sequence()+1, bust))
+		}
+	}
+	must(0, w.Close())
 	must(export.New(export.Config{Client: s.Client, Lake: lake}).Once(t.Context()))
 
 	lakeServer, _ := serveLakes(t, map[string]*warehouse.Lake{"history": lake})
-	c := lookupsInList(t, lakeServer, fmt.Sprintf("{name: history, lake: %q, sqlOnly: true}", lake.Root()))
-	for _, q := range []feed.Question{byID, {Lookup: feed.Trades, Instrument: "IF2501", Limit: 1}} {
-		found := wholeAnswer(t, c, q).Found
-		if len(found) != 2 || found[0].Bust != nil || found[1].Bust.GetUndoes() != first || found[1].Bust.GetBust().GetTradeId() != 1 {
-			t.Errorf("%+v finds %v", q, found)
+	inLake := lookupsInList(t, lakeServer, fmt.Sprintf("{name: history, lake: %q, sqlOnly: true}", lake.Root()))
+	for q, want := range map[*feed.Question][]uint64{
+		{Lookup: feed.Trades, ID: 2, Limit: 5}: nil, {Lookup: feed.OrderEvents, ID: bust.MakerOrderID, Limit: 5}: nil,
+		{Lookup: feed.Trades, Instrument: "IF2501", Limit: 1}: {count - 5, 1}, {Lookup: feed.Fills, ID: 7, Limit: 2}: {count - 5, 1},
+	} {
+		for _, c := range []*feed.Client{inShards, inLake} {
+			var got []uint64
+			for _, f := range wholeAnswer(t, c, *q).Found {
+				got = append(got, f.Event.GetTrade().GetTradeId())
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("%+v finds %v", q, got)
+			}
 		}
 	}
 }

@@ -3,12 +3,13 @@
 {{- define "unbusted trades"}}{{if .Busts}}(FROM temp.main.stored_trades WHERE internal_bust_of(global_seq, internal_key()) = 0){{else}}temp.main.stored_trades{{end}}{{end}}
 {{- define "standing trades"}}{{if .Continues}}(FROM {{template "unbusted trades" .}} WHERE NOT internal_is_repeated(global_seq)){{else}}{{template "unbusted trades" .}}{{end}}{{end}}
 
-{{- /* Each trade that was busted, at the time of its bust. Another engine's bust may leave out accounts and fees, or fit no trade. */}}
+{{- /* Each trade that was busted, at the time of its bust. Another engine's bust may leave out accounts and fees, or fit no trade.
+Without .View it leaves out what an import has taken back, which no venue has busted. */}}
 {{- define "busted trades"}}
 {{- if and .Foreign .Busts}}(
   SELECT t.* REPLACE (b.time AS time, b.global_seq AS global_seq, b.seq AS seq, b.trading_day AS trading_day, b.fields AS fields, b.data AS data)
   FROM (FROM temp.main.stored_trades WHERE internal_bust_of(global_seq, internal_key()) > 0) t
-  JOIN temp.main.stored_busts b ON b.global_seq = internal_bust_of(t.global_seq, internal_key())
+  JOIN temp.main.stored_busts b ON b.global_seq = internal_bust_of(t.global_seq, internal_key()){{if not .View}} WHERE b.trade_id <> 0{{end}}
 ){{else}}temp.main.stored_busts{{end}}{{end}}
 
 {{- /* The rows of stored.order_events, with the quantity and the text of the client's id. Our exchange records a long text in the transaction
@@ -57,7 +58,7 @@ FROM {{template "standing trades" .}};
 
 CREATE OR REPLACE TEMP VIEW busts AS
 SELECT {{template "columns of a trade" .For ""}}
-FROM {{template "busted trades" .}};
+FROM {{template "busted trades" .For ""}};
 
 -- The side of a trade's maker or taker. In a trade without a taker, the buyer stands in the maker's columns.
 CREATE OR REPLACE TEMP MACRO internal_side(is_taker, taker_side) AS CASE is_taker = (taker_side = 'buy') WHEN true THEN 'buy' WHEN false THEN 'sell' END;
@@ -132,7 +133,8 @@ SELECT instrument, tick_size, internal_stated(instrument, 'base', internal_key()
        if(ended > listed, ended_at, NULL) AS delisted_at, {{template "fields" .}}
 FROM (
   SELECT instrument, arg_max(tick_size, seq) AS tick_size, {{if .Foreign}}arg_max(fields, seq) AS fields, {{end}}max(seq) AS listed FROM temp.main.stored_terms GROUP BY instrument
-) LEFT JOIN (SELECT instrument, max(seq) AS ended, arg_max(time, seq) AS ended_at FROM temp.main.stored_trading_states WHERE delisted GROUP BY instrument) USING (instrument);
+) LEFT JOIN (SELECT instrument, max(seq) AS ended, arg_max(time, seq) AS ended_at FROM temp.main.stored_trading_states WHERE delisted GROUP BY instrument) USING (instrument)
+{{- if .LosesMarkets}} WHERE instrument IN (SELECT instrument FROM {{template "unbusted trades" .}}){{end}};
 
 CREATE OR REPLACE TEMP VIEW terms AS
 SELECT time, instrument, tick_size,

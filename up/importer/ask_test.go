@@ -54,14 +54,14 @@ func TestATradeKeepsItsPartiesAndFields(t *testing.T) {
 	if _, out := execute(t, "--server", server, file, "--columns", "fields=desk"); !strings.Contains(out, "give --undo 1") {
 		t.Errorf("over the same trades without them: %s", out)
 	}
-	succeed(t, server, file, "--columns", "fields=desk", "--undo", "1")
+	succeed(t, server, file, "--columns", "fields=desk", "--undo", "1", "--merge")
 	trades := standing(t, to, 0)
 	b := trades[0].GetTrade()
 	got := fmt.Sprintf("%d %q", len(trades), fmt.Sprintln(b.MakerAccountText, b.TakerAccount, b.MakerOrderText, b.TakerOrderId, b.MakerFee, b.MakerFeeAsset, b.TakerFee, b.TakerFeeAsset, trades[0].Fields))
 	if got != `1 "al 7 o-1 0 0.000000000000000001  -3 USD map[desk:north]\n"` {
 		t.Error(got)
 	}
-	succeed(t, server, file, "--columns", "ignore=desk+maker_account+taker_account+maker_order_id+maker_fee+taker_fee+taker_fee_asset", "--replace")
+	succeed(t, server, file, "--columns", "ignore=desk+maker_account+taker_account+maker_order_id+maker_fee+taker_fee+taker_fee_asset", "--replace", "--own-venue=false")
 	if trades = standing(t, to, 0); len(trades) != 1 || trades[0].GetTrade().MakerAccountText != "" {
 		t.Errorf("after a replacement without them: %v", trades)
 	}
@@ -70,15 +70,15 @@ func TestATradeKeepsItsPartiesAndFields(t *testing.T) {
 func TestAMarketIsTheVenuesOwnOnlyIfAFileOrAPersonSaysSo(t *testing.T) {
 	server := startSidecar(t)
 	t.Chdir(t.TempDir())
-	const plain, named = ".csv|time,price,qty|170000000", ".csv|time,maker_account,taker_account,price,qty|170000000"
+	const plain, named = ".csv|time,price,qty,id|170000000", ".csv|time,maker_account,taker_account,price,qty,id|170000000"
 	for _, c := range [][3]string{
-		{"A" + plain + "1,5,1", "--engine=history", "stay apart"},
-		{"A" + named + "2,al,bo,5,1", "", "stay apart"},
-		{"A" + plain + "3,5,1", "--own-venue", "your engine continues"},
-		{"A" + plain + "4,5,1", "", "--engine history-other"},
-		{"A" + named + "5,al,bo,5,1", "", "your engine continues"},
-		{"B" + named + "6,al,bo,5,1", "", "your engine continues"},
-		{"C" + named + "7,0xab,0xcd,5,1", "", "stay apart"},
+		{"A" + plain + "1,5,1,1", "--engine=history", "stay apart"},
+		{"A" + named + "2,al,bo,5,1,2", "", "stay apart"},
+		{"A" + plain + "3,5,1,3", "--own-venue --merge", "your engine continues"},
+		{"A" + plain + "4,5,1,4", "", "--engine history-other"},
+		{"A" + named + "5,al,bo,5,1,5", "", "your engine continues"},
+		{"B" + named + "6,al,bo,5,1,6", "", "your engine continues"},
+		{"C" + named + "7,0xab,0xcd,5,1,7", "", "stay apart"},
 	} {
 		if _, out := execute(t, append(strings.Fields(c[1]), "--server", server, save(c[0]))...); !strings.Contains(out, c[2]) {
 			t.Errorf("%s: %s", c, out)

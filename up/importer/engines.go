@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/countinghouse/countinghouse/record/imports"
 	"github.com/countinghouse/countinghouse/storagenode/clusters"
@@ -20,38 +21,27 @@ import (
 // inEngine is the line of a stored trade that an engine has. No import owns it.
 const inEngine = -1
 
-// engineQuery has the columns of tradesQuery.
-const engineQuery = `SELECT 0, 'engine', instrument, epoch_ns(time), price::VARCHAR, quantity::VARCHAR, taker_side, trade_id::VARCHAR, '' FROM trades WHERE %[1]s AND %[2]s
-UNION ALL SELECT 0, 'listing', instrument, 0, lot::VARCHAR, base, quote, '', '' FROM instruments WHERE %[1]s`
+// engineQuery has the first columns of tradesQuery, then the text of a trade's id, which our exchange lacks, and its parties.
+const engineQuery = `SELECT 0, 'engine', instrument, epoch_ns(time), price::VARCHAR, quantity::VARCHAR, taker_side, trade_id::VARCHAR, label,
+  maker_account::VARCHAR, maker_order_id::VARCHAR, taker_account::VARCHAR, taker_order_id::VARCHAR FROM trades
+  LEFT JOIN (SELECT global_seq, trade_text AS label FROM (FROM stored.trades UNION ALL BY NAME SELECT '' AS trade_text WHERE false) WHERE %[1]s AND %[2]s) USING (global_seq) WHERE %[1]s AND %[2]s
+UNION ALL SELECT 0, 'listing', instrument, 0, lot::VARCHAR, base, quote, '', '', '', '', '', '' FROM instruments WHERE %[1]s`
 
-// namesAccounts reports whether a trade has the accounts of both sides. Only its venue knows those, unless they are a chain's addresses.
-func namesAccounts(t tradefile.Trade) bool {
-	maker, taker, _, _ := t.Details.Unpack()
-	return maker.Account != "" && taker.Account != "" && !strings.HasPrefix(maker.Account, "0x")
+// completes reports whether a row has more accounts and orders than an engine's copy of it. It is then stored, so that lookups
+// find it by those. Readers count it once.
+func (r row) completes(ofEngine row) bool {
+	isNear := time.Duration(r.Time-ofEngine.Time).Abs() < imports.ClockSlack
+	return ofEngine.isOfEngine() && isNear && idsOfParties(r.Details) > idsOfParties(ofEngine.Details)
 }
 
-// mayBeOwn is false for a public dump, and for a market that is stored as another venue's. Only --own-venue changes that.
-func (j *job) mayBeOwn(m *market) bool {
-	isStoredApart := m.stored != terms{} && !m.stored.isOwn
-	isOpen := m.isOfNoDump && !isStoredApart
-	return j.engine == engine.ImportEngine && m.rows > 0 && (isOpen || j.ownVenue)
-}
-
-// isOwn reports whether the files or the user say that a market is the venue's own, which its engine continues.
-func (j *job) isOwn(m *market) bool {
-	return j.mayBeOwn(m) && (j.ownVenue || m.sharesTrade || !m.lacksAccounts)
-}
-
-// checkVenue asks before trades join a market of the venue's own.
-func (j *job) checkVenue(m *market) error {
-	isContested := m.continuedBy != "" || m.stored.isOwn
-	if m.added == 0 || !isContested || j.isOwn(m) {
-		return nil
+func idsOfParties(d tradefile.Details) (n int) {
+	maker, taker, _, _ := d.Unpack()
+	for _, id := range [...]string{maker.Account, maker.Order, taker.Account, taker.Order} {
+		if id != "" {
+			n++
+		}
 	}
-	return &tradefile.Proposal{Questions: []tradefile.Question{{Text: "your own venue has " + m.name + " too: whose trades are these?", Answers: []tradefile.Answer{
-		{If: "they are your own venue's, and continue its market", Flags: []string{"--own-venue"}},
-		{If: "they are another venue's", Flags: []string{"--engine", engine.ImportEngine + "-other"}},
-	}}}}
+	return n
 }
 
 // readEngines compares the markets that may be the venue's own with the engines in --dir too.
@@ -87,6 +77,9 @@ func (j *job) readEngine(ctx context.Context, name string, source []string, with
 		near := m.times.widened(imports.ClockSlack.Nanoseconds())
 		m.cover(near)
 		times.cover(near)
+		if m.lacksZone && m.High != "" { // for findRepeats
+			times.cover(near.widened(zoneMax))
+		}
 		names = append(names, m.name)
 	}
 	return runQuery(ctx, source, fmt.Sprintf(engineQuery, within, condition(names, times)), func(cells []string) (err error) {
@@ -95,7 +88,7 @@ func (j *job) readEngine(ctx context.Context, name string, source []string, with
 		case m == nil || !j.mayBeOwn(m):
 			return nil
 		case cells[1] == "engine":
-			return j.takeTrade(cells)
+			return j.takeEngineTrade(m, cells)
 		}
 		m.continuedBy = name
 		if m.stored == (terms{}) { // it takes the engine's terms
@@ -104,4 +97,20 @@ func (j *job) readEngine(ctx context.Context, name string, source []string, with
 		}
 		return err
 	})
+}
+
+func (j *job) takeEngineTrade(m *market, cells []string) error {
+	r, err := j.storedRow(m, cells)
+	if err != nil {
+		return err
+	}
+	maker, taker := tradefile.Party{Account: cells[9], Order: cells[10]}, tradefile.Party{Account: cells[11], Order: cells[12]}
+	r.line, r.Details = inEngine, tradefile.Pack(maker, taker, false, "")
+	if label := cells[8]; label != "" && m.hasTextIDs {
+		r.ID = strings.Clone(label)
+	}
+	if m.window.has(r.Time) {
+		m.engineTimes.cover(span{r.Time, r.Time})
+	}
+	return j.addStored(m, r)
 }

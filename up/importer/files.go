@@ -17,8 +17,9 @@ import (
 // file is a file that was read, or a member of an archive.
 type file struct {
 	tradefile.Found
-	series          []*series
-	digest, details uint64 // see entry
+	series     []*series
+	digest     uint64 // see entry
+	hasDetails bool
 }
 
 // series is the trades of one instrument in one file.
@@ -72,9 +73,7 @@ func (j *job) readFile(ctx context.Context, name string, from io.Reader) (err er
 			own[s.market.name], f.series, j.series = s, append(f.series, s), append(j.series, s)
 		}
 		f.digest += digestOf(t)
-		if t.Details != "" {
-			f.details += detailsDigest(t)
-		}
+		f.hasDetails = f.hasDetails || t.Details != ""
 		return cmp.Or(ctx.Err(), j.addRow(s, t, line))
 	})
 	if err != nil {
@@ -128,6 +127,7 @@ func (s *series) note(t tradefile.Trade, line int) {
 	s.market.noteID(t.ID)
 	if t.ID != "" {
 		s.claim.add(t.ID)
+		s.market.hasTextIDs = s.market.hasTextIDs || numberOf(t.ID) == 0 && t.ID != "0"
 	}
 }
 
@@ -144,7 +144,7 @@ func (j *job) endSeries(s *series, f *file) {
 
 // entry has complete claims only after job.check. They are sorted by instrument.
 func (f *file) entry() *entry {
-	e := &entry{Path: pathOf(f.Name), Digest: f.digest, Details: f.details, Checksum: f.Checksum, Rows: f.Rows, LacksZone: f.LacksZone}
+	e := &entry{Path: pathOf(f.Name), Digest: f.digest, Checksum: f.Checksum, Rows: f.Rows, LacksZone: f.LacksZone}
 	for _, s := range f.series {
 		s.claim.Instrument = s.market.name
 		e.Claims = append(e.Claims, s.claim)

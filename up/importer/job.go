@@ -49,7 +49,7 @@ type job struct {
 	ledger     ledger
 	terms      map[string]terms
 	storedRows int64    // that were read
-	sieve      *sieve   // nil unless a market reaches beyond its window
+	sieve      *sieve   // nil until a stored trade lies beyond its market's window
 	undone     []*entry // the imports that this run takes back
 
 	// What check finds:
@@ -101,7 +101,7 @@ func (j *job) load(ctx context.Context, to *store) error {
 	}
 	j.entries = j.newEntries()
 	if len(j.entries)+len(j.undone) == 0 {
-		return nil
+		return j.list(ctx, to, j.venueChanges())
 	}
 	return j.publish(ctx, to, before)
 }
@@ -170,6 +170,9 @@ func (j *job) check(ctx context.Context) error {
 		in.market.compareSeries(in)
 		return j.count(in)
 	})
+	for _, m := range j.marketsOfFiles() {
+		err = cmp.Or(err, j.checkMix(m))
+	}
 	for _, s := range j.series {
 		err = cmp.Or(err, j.checkOverlap(s))
 	}
@@ -178,7 +181,7 @@ func (j *job) check(ctx context.Context) error {
 	}
 	err = cmp.Or(err, j.checkSeam(), j.checkRereading())
 	for _, m := range j.marketsOfFiles() {
-		err = cmp.Or(err, writer.CheckPair(writer.Pair{Instrument: m.name, Tick: m.tick, Lot: m.lot, Base: j.base, Quote: j.quote}), j.checkVenue(m))
+		err = cmp.Or(err, writer.CheckPair(writer.Pair{Instrument: m.name, Tick: m.tick, Lot: m.lot, Base: j.base, Quote: j.quote}), j.checkVenue(m), j.checkUnnamed(m))
 	}
 	return err
 }
@@ -189,6 +192,9 @@ func (j *job) count(in *instant) error {
 		in.market.bustedDigits = max(in.market.bustedDigits, wholeDigits(r.Price))
 	}
 	for _, r := range in.added() {
+		if r.ID == "" {
+			in.market.unnamed.cover(span{r.Time, r.Time})
+		}
 		if err := cmp.Or(in.market.count(r.Trade), j.checkZone(in.market, r)); err != nil {
 			return fmt.Errorf("%s: %w", j.placeOf(r), err)
 		}
@@ -230,14 +236,15 @@ func (j *job) placeOf(r row) string {
 	return fmt.Sprintf("%s: line %d", j.series[r.series].file, r.line)
 }
 
-// undoAdvice returns a sentence on how to get rid of a stored trade, or "" for a file's.
+// undoAdvice returns sentences on how to get out of the way of a stored trade, or "" for a file's.
 func (j *job) undoAdvice(r row, fault string) string {
-	imports := j.importsOf(r)
-	if r.isOfEngine() {
-		return "If the file is another venue's, give --engine history-NAME. "
-	}
-	if len(imports) == 0 {
+	if r.series != inStore {
 		return ""
 	}
-	return fmt.Sprintf("If that import %s, and all its %s rows are to go, give --undo %s. ", fault, output.Count(imports[0].Rows), numbersOf(imports))
+	const apart = "Another venue's file needs a cluster of its own: --engine history-NAME. "
+	imports := j.importsOf(r)
+	if len(imports) == 0 {
+		return apart
+	}
+	return fmt.Sprintf("If that import %s, and all its %s rows are to go, give --undo %s. %s", fault, output.Count(imports[0].Rows), numbersOf(imports), apart)
 }

@@ -37,9 +37,8 @@ type beginning struct {
 type entry struct {
 	Continues int     `json:"continues,omitempty"` // the number of the interrupted entry whose place it takes
 	Path      string  `json:"path"`
-	Digest    uint64  `json:"digest,string"`            // see origin.file
-	Details   uint64  `json:"details,string,omitempty"` // the sum of detailsDigest over the trades that have any
-	Checksum  uint64  `json:"checksum,string"`          // of its bytes
+	Digest    uint64  `json:"digest,string"`   // see origin.file
+	Checksum  uint64  `json:"checksum,string"` // of its bytes
 	Rows      int64   `json:"rows"`
 	LacksZone bool    `json:"lacksZone,omitempty"`
 	Claims    []claim `json:"claims"`

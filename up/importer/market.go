@@ -31,6 +31,7 @@ type market struct {
 
 	idRange
 	idsFall    bool // an id was read that is not above all before it
+	hasTextIDs bool // a file's id is no number
 	isOfNoDump bool // a file is no public dump
 	// The nearby imports, for checkZone: by their first time modulo zoneStep, and by when their last trade would come.
 	byFirst       map[int64][]owner
@@ -48,6 +49,9 @@ type market struct {
 	continuedBy   string // the engine's cluster that has the market too, or ""
 	base, quote   string // its assets there
 	engineLot     decimal.Decimal
+	engineTimes   span     // of the engine's trades near the files'
+	kept          []*entry // the ended imports of the market that stay
+	unnamed       span     // the times of the new trades without ids
 
 	added           int64
 	quantity, value sum // of the new trades

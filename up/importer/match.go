@@ -14,8 +14,13 @@ func (j *job) join(in *instant, rows []row) error {
 	if err := j.addByID(in, &s, rows); err != nil {
 		return err
 	}
-	if len(in.trades) > s.from && slices.Contains(s.has, false) {
-		j.dropAlike(in, &s)
+	for _, mayAddDetails := range [...]bool{false, true} {
+		if len(in.trades) == s.from || !slices.Contains(s.has, false) {
+			break
+		}
+		if err := j.dropAlike(in, &s, mayAddDetails); err != nil {
+			return err
+		}
 	}
 	s.to = len(in.trades)
 	in.shares = append(in.shares, s)
@@ -35,9 +40,11 @@ func (j *job) addByID(in *instant, s *share, rows []row) error {
 			continue
 		}
 		t := in.trades[i]
-		hasOtherDetails := r.series == t.series && r.Details != t.Details
-		if !agree(r.Trade, t.Trade) || hasOtherDetails {
+		if !agree(r.Trade, t.Trade) {
 			return j.errOtherTrade(r, t)
+		}
+		if err := j.joinDetails(&in.trades[i], r); err != nil {
+			return err
 		}
 		onlyIDTells := i >= s.from || s.has[i] || j.relationOf(r.origin, t.origin) == touching
 		if reuse := j.series[r.series].reusesID; reuse > 0 && onlyIDTells && j.equalRows != equalAreSame {
@@ -47,11 +54,39 @@ func (j *job) addByID(in *instant, s *share, rows []row) error {
 		if i < s.from {
 			s.has[i] = true
 		}
+		if r.completes(t) {
+			withID[r.ID], in.trades = len(in.trades), append(in.trades, r)
+		}
 	}
 	return nil
 }
 
-// errOtherTrade is for two rows with the same time and id that disagree.
+// detailsWith is Trade.DetailsWith. What an engine has published is not compared, because no import could change it.
+func (r row) detailsWith(other row) (all tradefile.Details, agree bool) {
+	if r.isOfEngine() {
+		return r.Details, true
+	}
+	return r.DetailsWith(other.Trade)
+}
+
+// joinDetails gives a trade what a further row of it states, or refuses to lose that.
+func (j *job) joinDetails(trade *row, r row) error {
+	all, agree := trade.detailsWith(r)
+	switch isKept := agree && all == trade.Details; {
+	case trade.series == inStore && !isKept:
+		remedy := "Leave out the row"
+		if imports := j.importsOf(*trade); len(imports) > 0 {
+			remedy = fmt.Sprintf("To replace that import, give --undo %s. Name its file too, if that has further trades and contradicts none", numbersOf(imports))
+		}
+		return fmt.Errorf("%s: %s has this trade without the same accounts, orders, fees and fields. %s", j.placeOf(r), j.placeOf(*trade), remedy)
+	case !agree:
+		return j.errOtherTrade(r, *trade)
+	}
+	trade.Details = all
+	return nil
+}
+
+// errOtherTrade is for two rows of one trade that disagree.
 func (j *job) errOtherTrade(r, earlier row) error {
 	difference := fmt.Sprintf("the side %s here, and %s", r.Side, earlier.Side)
 	if r.Price != earlier.Price {
@@ -61,15 +96,23 @@ func (j *job) errOtherTrade(r, earlier row) error {
 	} else if r.Side == earlier.Side {
 		difference = "other accounts, orders, fees or fields here than"
 	}
+	name := "the trade"
+	if r.ID != "" {
+		name = "the id " + r.ID
+	}
 	advice := "If the ids are not those of trades, give --columns id="
+	if bare(r.Trade) == bare(earlier.Trade) {
+		advice = "If a trade has a row for each side, join them into one with the columns of both, or keep one side with --only COLUMN=WORD. " +
+			"Only if each row is a trade of its own, give --columns id="
+	}
 	if r.series != earlier.series {
 		advice = j.undoAdvice(earlier, "was wrong") + "Only one of the two files can be right"
 	}
-	return fmt.Errorf("%s: the id %s has %s in %s. %s", j.placeOf(r), r.ID, difference, j.placeOf(earlier), advice)
+	return fmt.Errorf("%s: %s has %s in %s. %s", j.placeOf(r), name, difference, j.placeOf(earlier), advice)
 }
 
 // dropAlike takes back each added row for which there is an equal earlier trade. It pairs the surest first.
-func (j *job) dropAlike(in *instant, s *share) {
+func (j *job) dropAlike(in *instant, s *share, mayAddDetails bool) error {
 	own := in.trades[s.from].origin
 	for how := sameFile; how <= touching && len(in.trades) > s.from; how++ {
 		alike := make(map[tradefile.Trade][]int)
@@ -81,10 +124,18 @@ func (j *job) dropAlike(in *instant, s *share) {
 		kept := in.trades[:s.from]
 		for _, r := range in.trades[s.from:] {
 			candidates := alike[bare(r.Trade)]
-			at := slices.IndexFunc(candidates, func(i int) bool { return j.pair(r, in.trades[i], how) })
+			at := slices.IndexFunc(candidates, func(i int) bool {
+				all, agree := in.trades[i].detailsWith(r)
+				isKept := agree && all == in.trades[i].Details
+				mayBeOne := agree || how == sameFile // else other accounts show another trade
+				return (isKept || mayAddDetails && mayBeOne) && j.pair(r, in.trades[i], how)
+			})
 			if at < 0 {
 				kept = append(kept, r)
 				continue
+			}
+			if err := j.joinDetails(&in.trades[candidates[at]], r); err != nil {
+				return err
 			}
 			s.has[candidates[at]] = true
 			candidates[at] = candidates[0]
@@ -92,6 +143,7 @@ func (j *job) dropAlike(in *instant, s *share) {
 		}
 		in.trades = kept
 	}
+	return nil
 }
 
 // pair reports whether a row is taken for an earlier trade. If that is a guess, it notes it for the checks.

@@ -2,10 +2,8 @@ package importer
 
 import (
 	"fmt"
-	"hash/crc32"
 	"hash/fnv"
 
-	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/up/tradefile"
 )
 
@@ -34,11 +32,6 @@ func digestOf(t tradefile.Trade) uint64 {
 	h := fnv.New64a()
 	h.Write(b)
 	return h.Sum64()
-}
-
-// detailsDigest must never change either.
-func detailsDigest(t tradefile.Trade) uint64 {
-	return (digestOf(t) | 1) * uint64(crc32.Checksum([]byte(t.Details), record.Castagnoli))
 }
 
 func amountsDigest(t tradefile.Trade) uint64 {

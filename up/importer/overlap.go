@@ -90,8 +90,15 @@ func (j *job) checkOverlap(s *series) error {
 	if lacks == nil {
 		return nil
 	}
+	var remedy string
+	switch {
+	case s.adds.ID != "" && lacks.ID != "":
+		remedy = "; --columns id= compares them without ids"
+	case lacks.isOfEngine():
+		remedy = "; export them with the engine's ids, or end the file before the engine's first trade"
+	}
 	return fmt.Errorf("%s is new, but the file lacks a trade of %s within its time: %s at %s on %s, in %s. "+
-		"If these are the same trades with other times, amounts or ids, they would count twice; --columns id= compares them without ids. "+
+		"If these are the same trades with other times, amounts or ids, they would count twice%s. "+
 		"%sIf they are of another market, give another --instrument. If they are further trades of this one, give --merge",
-		j.placeOf(*s.adds), s.market.name, lacks.Quantity, lacks.Price, timeText(lacks.Time), j.placeOf(*lacks), j.undoAdvice(*lacks, "was wrong"))
+		j.placeOf(*s.adds), s.market.name, lacks.Quantity, lacks.Price, timeText(lacks.Time), j.placeOf(*lacks), remedy, j.undoAdvice(*lacks, "was wrong"))
 }

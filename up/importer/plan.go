@@ -42,6 +42,9 @@ func (j *job) plan() {
 	}
 	for _, m := range j.markets {
 		m.stored, m.leaving = j.terms[m.name], m.ownersAmong(j.undone)
+		m.kept = those(staying, func(e *entry) bool {
+			return e.run.isFinished && e.claimOn(m.name) != nil || e.run.isUnlisted && m.stored != terms{}
+		})
 		if len(m.leaving) > 0 {
 			m.staying = m.ownersAmong(staying)
 		}

@@ -21,7 +21,6 @@ import (
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 	"github.com/countinghouse/countinghouse/up"
 	"github.com/countinghouse/countinghouse/up/tradefile"
-	"github.com/countinghouse/countinghouse/writer/engine"
 )
 
 const (
@@ -60,12 +59,12 @@ func (j *job) lastSequence(ctx context.Context, to *store) (uint64, error) {
 func (j *job) listMarkets(ctx context.Context, to *store) error {
 	var all []*pb.Listing
 	for _, m := range j.marketsOfFiles() {
-		l := &pb.Listing{Instrument: m.name, Tick: m.tick.String(), Lot: m.lot.String(), Base: cmp.Or(j.base, m.base), Quote: cmp.Or(j.quote, m.quote)}
-		if j.isOwn(m) {
-			l.Fields = engine.OwnVenue()
-		}
-		all = append(all, l)
+		all = append(all, &pb.Listing{Instrument: m.name, Tick: m.tick.String(), Lot: m.lot.String(), Base: cmp.Or(j.base, m.base), Quote: cmp.Or(j.quote, m.quote)})
 	}
+	return j.list(ctx, to, all)
+}
+
+func (j *job) list(ctx context.Context, to *store, all []*pb.Listing) error {
 	for some := range slices.Chunk(all, requestListings) {
 		_, err := call(ctx, to.List, &pb.ListRequest{Engine: j.engine, Listings: some})
 		if code := status.Code(err); code == codes.InvalidArgument || code == codes.AlreadyExists {
@@ -102,15 +101,12 @@ type publisher struct {
 	events   int // in next
 	sending  errgroup.Group
 	done     int64 // trades and busts
-	// undoesDetails means that a stored trade may have more than was read of it.
-	undoesDetails bool
 }
 
 func (p *publisher) publishRun(ctx context.Context) error {
 	begins := &beginning{At: time.Now()}
 	for _, e := range p.undone {
 		begins.Undoes = append(begins.Undoes, e.number)
-		p.undoesDetails = p.undoesDetails || e.Details != 0
 	}
 	notes := []note{{Begins: begins}}
 	for _, e := range p.entries {
@@ -121,6 +117,9 @@ func (p *publisher) publishRun(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := p.listVenues(ctx); err != nil {
+		return err
+	}
 	if err := p.eachInstant(ctx, func(in *instant) error { return p.addInstant(ctx, in) }); err != nil {
 		return err
 	}
@@ -128,6 +127,18 @@ func (p *publisher) publishRun(ctx context.Context) error {
 		return err
 	}
 	return p.flush(ctx)
+}
+
+// listVenues follows the run's first notes, so that readers see its listings only with its trades.
+func (p *publisher) listVenues(ctx context.Context) error {
+	changes := p.venueChanges()
+	if len(changes) == 0 {
+		return nil
+	}
+	if err := cmp.Or(p.flush(ctx), p.sending.Wait()); err != nil {
+		return err
+	}
+	return p.list(ctx, p.to, changes)
 }
 
 // addNote dates a note back to the trades. With today's time it would hold up trimming, and mislead a consumer that begins at a time.
@@ -147,7 +158,7 @@ func (p *publisher) addInstant(ctx context.Context, in *instant) error {
 	isStoredAs := func(stored, r row) bool {
 		return stored.Trade == r.Trade && stored.origin == p.series[r.series].storedOrigin(r)
 	}
-	if !p.undoesDetails && slices.EqualFunc(in.busts, added, isStoredAs) { // a corrected file changes few instants
+	if slices.EqualFunc(in.busts, added, isStoredAs) { // a corrected file changes few instants
 		return nil
 	}
 	for _, r := range in.busts {

@@ -131,7 +131,7 @@ func (j *job) showSummary() {
 	if len(markets) > 0 {
 		j.print.Table([]string{"INSTRUMENT", "TICK", "LOT", "FIRST", "LAST", "LOW", "HIGH", "NEW", "NEW QUANTITY", "NEW VALUE"}, markets)
 	}
-	if slices.ContainsFunc(j.markets, j.isOwn) {
+	if slices.ContainsFunc(j.marketsOfFiles(), j.endsOwn) {
 		j.print.Line("These are your own venue's trades, so your engine continues their markets.")
 	} else if j.engine == engine.ImportEngine && slices.ContainsFunc(j.markets, func(m *market) bool { return m.isOfNoDump }) {
 		j.print.Line("These markets stay apart from your engine's. If the trades are your own venue's, give --own-venue.")
@@ -166,7 +166,7 @@ func (j *job) showResult() error {
 		return j.print.JSON(j.result())
 	}
 	if len(j.undo)+len(j.undone) > 0 {
-		j.print.Line("Took back %s trades. SQL has them in the table busts.", output.Count(j.busted))
+		j.print.Line("Took back %s trades. SQL keeps them in stored.trades.", output.Count(j.busted))
 	}
 	if j.shared > 0 {
 		j.print.Line("Kept %s trades that other imports have too.", output.Count(j.shared))

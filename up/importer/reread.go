@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/countinghouse/countinghouse/record/imports"
 )
 
 // Two zones differ by a multiple of zoneStep, up to zoneMax.
@@ -13,6 +15,12 @@ const zoneStep, zoneMax = int64(15 * time.Minute), int64(21 * time.Hour)
 
 func isZoneShift(shift int64) bool {
 	return shift != 0 && shift%zoneStep == 0 && max(shift, -shift) <= zoneMax
+}
+
+// isNearZoneShift allows for two clocks.
+func isNearZoneShift(shift int64) bool {
+	whole := time.Duration(shift).Round(time.Duration(zoneStep))
+	return isZoneShift(int64(whole)) && (time.Duration(shift)-whole).Abs() < imports.ClockSlack
 }
 
 // checkZone refuses new trades that have both the first and the last trade of an earlier import, shifted by the same time.
@@ -37,11 +45,6 @@ func (j *job) checkZone(m *market, r row) error {
 func (j *job) checkRereading() error {
 	for _, f := range j.files {
 		now, staying := f.entry(), j.staying()
-		same := those(staying, now.hasSameTrades)
-		if now.Details != 0 && len(same) > 0 && same[0].Details != now.Details {
-			return fmt.Errorf("%s: import %d of %s has these trades without the same accounts, orders, fees and fields. To replace them, give --undo %s",
-				f.Name, same[0].number, same[0].label(), numbersOf(same))
-		}
 		earlier := those(staying, func(e *entry) bool { return e.Checksum == now.Checksum && !j.merge })
 		if len(earlier) > 0 && !slices.ContainsFunc(earlier, now.hasSameTrades) {
 			return fmt.Errorf("%s: import %d of %s has read the same bytes as other trades. If it was wrong, give --undo %s, and this reading replaces it. If both are meant, give --merge",

@@ -31,7 +31,7 @@ func (j *job) checkRoom() error {
 		return nil
 	}
 	needed := neededBytes(j.added+j.busted, j.sorter.meanTextBytes())
-	if slices.ContainsFunc(j.files, func(f *file) bool { return f.details != 0 }) {
+	if slices.ContainsFunc(j.files, func(f *file) bool { return f.hasDetails }) {
 		needed += j.added * keptBytesOfDetails
 	}
 	return up.CheckRoom(j.dir, needed)

@@ -28,13 +28,15 @@ type terms struct {
 }
 
 const ledgerQuery = `SELECT global_seq, 'note' AS kind, hex(data) AS text, '' AS tick, '' AS lot FROM stored.asset_entries WHERE %s AND event = 'balance' AND account_text = '%s'
-UNION ALL SELECT 0, if(instrument IN (SELECT instrument FROM stored.terms WHERE fields = '%s'), 'own', 'terms'), instrument, tick_size::VARCHAR, lot::VARCHAR FROM instruments`
+UNION ALL SELECT 0, if(fields = '%s', 'own', 'other'), instrument, tick_size::VARCHAR, lot::VARCHAR FROM instruments`
 
 // ledgerRow returns the row of ledgerQuery for an event, or nil.
 func ledgerRow(e *feedpb.Event) []string {
 	switch l := e.GetListing(); {
 	case l != nil && maps.Equal(e.Fields, engine.OwnVenue()):
 		return []string{"0", "own", e.Instrument, l.Tick, l.Lot}
+	case l != nil && len(e.Fields) > 0:
+		return []string{"0", "other", e.Instrument, l.Tick, l.Lot}
 	case l != nil:
 		return []string{"0", "terms", e.Instrument, l.Tick, l.Lot}
 	case e.GetBalance().GetAccountText() == imports.Ledger:
@@ -66,14 +68,18 @@ func (j *job) takeLedger(cells []string) error {
 	old := j.terms[cells[2]]
 	tick, tickErr := parseExact(cmp.Or(cells[3], "0"))
 	lot, lotErr := parseExact(cmp.Or(cells[4], "0"))
-	j.terms[strings.Clone(cells[2])] = terms{cmp.Or(tick, old.tick), cmp.Or(lot, old.lot), old.isOwn || cells[1] == "own"}
+	j.terms[strings.Clone(cells[2])] = terms{cmp.Or(tick, old.tick), cmp.Or(lot, old.lot), cells[1] == "own" || old.isOwn && cells[1] != "other"}
 	return cmp.Or(tickErr, lotErr)
 }
 
 // In tradesQuery, a bust has the global_seq of its trade, and amounts of 0.
 const tradesQuery = `SELECT global_seq, 'trade' AS kind, instrument, time_ns, price::VARCHAR AS price, quantity::VARCHAR AS quantity, taker_side,
-  coalesce(trade_text, nullif(trade_id, 0)::VARCHAR) AS id, try(decode(data)) AS data FROM stored.trades WHERE %[1]s AND %[2]s
-UNION ALL SELECT maker_order_id, 'bust', instrument, time_ns, '0', '0', '', '', '' FROM stored.busts WHERE %[1]s AND %[2]s AND trade_id = 0`
+  coalesce(trade_text, nullif(trade_id, 0)::VARCHAR) AS id, try(decode(data)) AS data,
+  coalesce(maker_account_text, nullif(maker_account, 0)::VARCHAR) AS account1, coalesce(maker_order_text, nullif(maker_order_id, 0)::VARCHAR) AS order1,
+  maker_fee_amount::VARCHAR AS fee1, maker_fee_asset,
+  coalesce(taker_account_text, nullif(taker_account, 0)::VARCHAR) AS account2, coalesce(taker_order_text, nullif(taker_order_id, 0)::VARCHAR) AS order2,
+  taker_fee_amount::VARCHAR AS fee2, taker_fee_asset, fields FROM stored.trades WHERE %[1]s AND %[2]s
+UNION ALL SELECT maker_order_id, 'bust', instrument, time_ns, '0', '0', '', '', '', '', '', '', '', '', '', '', '', '' FROM stored.busts WHERE %[1]s AND %[2]s AND trade_id = 0`
 
 var sideNames = []string{0: "none", record.Buy: "buy", record.Sell: "sell"}
 
@@ -82,7 +88,16 @@ func tradeRow(e *feedpb.Event) []string {
 	at := digitsOf(uint64(e.Time))
 	switch t, bust := e.GetTrade(), e.GetBust(); {
 	case t != nil:
-		return []string{digitsOf(e.GlobalSeq), "trade", e.Instrument, at, t.Price, t.Quantity, sideNames[t.TakerSide], cmp.Or(t.TradeText, digitsOf(t.TradeId)), string(e.Data)}
+		side := sideNames[t.TakerSide]
+		if t.TakerSide == 0 && !t.NoTaker {
+			side = ""
+		}
+		return []string{
+			digitsOf(e.GlobalSeq), "trade", e.Instrument, at, t.Price, t.Quantity, side, cmp.Or(t.TradeText, digitsOf(t.TradeId)), string(e.Data),
+			cmp.Or(t.MakerAccountText, digitsOf(t.MakerAccount)), cmp.Or(t.MakerOrderText, digitsOf(t.MakerOrderId)), t.MakerFee, t.MakerFeeAsset,
+			cmp.Or(t.TakerAccountText, digitsOf(t.TakerAccount)), cmp.Or(t.TakerOrderText, digitsOf(t.TakerOrderId)), t.TakerFee, t.TakerFeeAsset,
+			record.MakeOwnFields(e.Fields).String(),
+		}
 	case bust.TradeId == 0:
 		return []string{digitsOf(bust.MakerOrderId), "bust", e.Instrument, at, "0", "0", "", "", ""}
 	}
@@ -108,9 +123,6 @@ func (j *job) readTrades(ctx context.Context, from *store) error {
 	runs := j.neededRuns()
 	if len(runs) == 0 || len(names) == 0 {
 		return nil
-	}
-	if err := j.fillSieve(); err != nil {
-		return err
 	}
 	s := &search{
 		after: runs[0].after, through: runs[len(runs)-1].through, take: j.takeTrade,
@@ -139,31 +151,66 @@ func condition(instruments []string, times span) string {
 
 func sqlText(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
-// takeTrade adds a row of tradesQuery to the sorter, if it matters.
+// takeTrade takes a row of tradesQuery.
 func (j *job) takeTrade(cells []string) error {
+	m := j.named[cells[2]]
+	if m == nil {
+		return nil
+	}
+	r, err := j.storedRow(m, cells)
+	r.origin = parseOrigin(cells[8])
+	switch {
+	case err != nil, !m.reach.has(r.Time):
+		return err
+	case cells[1] == "bust":
+		r.series = bustInStore
+		return j.sorter.add(r)
+	case m.window.has(r.Time):
+		r.Details, err = detailsIn(cells[9:], cells[6] == sideNames[0])
+	}
+	return cmp.Or(err, j.addStored(m, r))
+}
+
+// storedRow reads the first columns of tradesQuery.
+func (j *job) storedRow(m *market, cells []string) (row, error) {
 	j.storedRows++
 	if j.storedRows%progressRows == 0 {
 		j.print.Progress("read %s stored trades", output.Count(j.storedRows))
 	}
-	m, r := j.named[cells[2]], row{series: inStore, line: int64(numberOf(cells[0])), origin: parseOrigin(cells[8])}
+	r := row{market: m.index, series: inStore, line: int64(numberOf(cells[0]))}
 	r.Time, r.Side, r.ID = int64(numberOf(cells[3])), record.Side(max(slices.Index(sideNames, cells[6]), 0)), strings.Clone(cells[7])
-	if m == nil || !m.reach.has(r.Time) {
-		return nil
-	}
 	var priceErr, quantityErr error
 	r.Price, priceErr = parseExact(cells[4])
 	r.Quantity, quantityErr = parseExact(cells[5])
-	switch err := cmp.Or(priceErr, quantityErr); {
-	case err != nil:
-		return fmt.Errorf("a stored trade of %s: %w", m.name, err)
-	case cells[1] == "bust":
-		r.series = bustInStore
-	case cells[1] == "engine" && m.window.has(r.Time):
-		r.line = inEngine
-	case cells[1] == "engine", !m.window.has(r.Time) && !j.sieve.mayHave(r.Trade):
-		return nil
+	if err := cmp.Or(priceErr, quantityErr); err != nil {
+		return r, fmt.Errorf("a stored trade of %s: %w", m.name, err)
 	}
-	r.market = m.index
+	return r, nil
+}
+
+// detailsIn reads the last columns of tradesQuery.
+func detailsIn(cells []string, hasNoTaker bool) (_ tradefile.Details, err error) {
+	party := func(cells []string) tradefile.Party {
+		p := tradefile.Party{Account: cells[0], Order: cells[1]}
+		if fee, isStated := table.Parse(cells[2]); isStated {
+			p.Fee, p.FeeAsset = fee.String(), cells[3]
+		}
+		return p
+	}
+	var fields record.OwnFields
+	if cells[8] != "" {
+		err = fields.UnmarshalJSON([]byte(cells[8]))
+	}
+	return tradefile.Pack(party(cells[:4]), party(cells[4:]), hasNoTaker, fields), err
+}
+
+// addStored adds a trade to the sorter, if it matters.
+func (j *job) addStored(m *market, r row) error {
+	if !m.window.has(r.Time) {
+		if err := j.fillSieve(); err != nil || !j.sieve.mayHave(r.Trade) {
+			return err
+		}
+	}
 	m.noteID(r.ID)
 	return j.sorter.add(r)
 }

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/feed"
-	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
@@ -231,8 +230,7 @@ func TestASidecarsLookupsShowAnImportOrAnUndoOnlyOnceItHasEnded(t *testing.T) {
 		j.undo = step.undo
 		err := loadKilled(t, j, through, step.transactions)
 		page := must(to.feed.LookUp(t.Context(), feed.Question{Lookup: feed.Trades, Instrument: "A"}))
-		isStanding := func(f *feedpb.Found) bool { return f.Event.GetTrade() != nil && f.Bust == nil }
-		if got := len(those(page.Found, isStanding)); got != step.want {
+		if len(page.Found) != step.want {
 			t.Errorf("%+v: %v, %v", step, page, err)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -52,6 +53,48 @@ func (d Details) Unpack() (maker, taker Party, areBuyerAndSeller bool, fields re
 	maker, taker = Party{next(), next(), next(), next()}, Party{next(), next(), next(), next()}
 	areBuyerAndSeller = next() == ofBuyerAndSeller
 	return maker, taker, areBuyerAndSeller, record.OwnFields(rest)
+}
+
+// Pack is the inverse of Unpack.
+func Pack(maker, taker Party, areBuyerAndSeller bool, fields record.OwnFields) Details {
+	var who string
+	switch hasParties := maker != (Party{}) || taker != (Party{}); {
+	case !hasParties && fields == "":
+		return ""
+	case hasParties && areBuyerAndSeller:
+		who = ofBuyerAndSeller
+	}
+	return Details(strings.Join([]string{maker.Account, maker.Order, maker.Fee, maker.FeeAsset, taker.Account, taker.Order, taker.Fee, taker.FeeAsset, who, string(fields)}, "\n"))
+}
+
+// DetailsWith returns a trade's details with those that only another row of it states. agree is false if the two contradict each other.
+func (t Trade) DetailsWith(other Trade) (all Details, agree bool) {
+	if other.Details == "" || other.Details == t.Details {
+		return t.Details, true
+	}
+	maker, taker, areBuyerAndSeller, fields := t.Details.Unpack()
+	otherMaker, otherTaker, othersAre, otherFields := other.Details.Unpack()
+	if areBuyerAndSeller && other.Side == record.Buy || othersAre && t.Side == record.Buy {
+		otherMaker, otherTaker = otherTaker, otherMaker
+	}
+	if hasNoParties := maker == (Party{}) && taker == (Party{}); hasNoParties {
+		areBuyerAndSeller = othersAre && t.Side == 0
+	}
+	agree = true
+	either := func(a, b string) string {
+		agree = agree && (a == b || a == "" || b == "")
+		return cmp.Or(a, b)
+	}
+	join := func(a, b Party) Party {
+		return Party{either(a.Account, b.Account), either(a.Order, b.Order), either(a.Fee, b.Fee), either(a.FeeAsset, b.FeeAsset)}
+	}
+	values := maps.Collect(fields.All())
+	for key, value := range otherFields.All() {
+		values[key] = either(values[key], value)
+	}
+	fields = record.MakeOwnFields(values)
+	all = Pack(join(maker, otherMaker), join(taker, otherTaker), areBuyerAndSeller, fields)
+	return all, agree && fields.Check() == nil
 }
 
 // prepareDetails sorts the fields as a record has them.

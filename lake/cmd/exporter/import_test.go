@@ -78,13 +78,13 @@ func (r importRig) besideAnEngine() {
 	first, dir := r.TempDir(), r.TempDir()
 	r.load(3, 3, "--dir", first)
 	up := r.serve("up", "--dir", dir, "--instrument", "A=1", "--pg-listen", anyPort)
-	publish := func(id int, at string) { // its price is its id
+	publish := func(id int, at, more string) { // its price is its id
 		answer, err := http.Post("http://"+up.HTTP+"/v1/publish", "application/json", strings.NewReader(fmt.Sprintf(`{"durable": true, "transactions": [
-			{"sequence": %d, "time": "2025-01-02T%sZ", "events": [{"instrument": "A", "trade": {"tradeId": %[1]d, "price": "%[1]d", "volume": 1}}]}]}`, id, at)))
+			{"sequence": %d, "time": "2025-01-02T%sZ", "events": [{"instrument": "A", "trade": {"tradeId": %[1]d, "price": "%[1]d", "volume": 1%[3]s}}]}]}`, id, at, more)))
 		check(r.T, err)
 		check(r.T, answer.Body.Close())
 	}
-	publish(1, "12:00:00.0004")
+	publish(1, "12:00:00.0004", "")
 	sql := connectSQL(r.T, up.SQL)
 	expectSum := func(want string) {
 		r.Helper()
@@ -115,13 +115,35 @@ func (r importRig) besideAnEngine() {
 	r.fails("--own-venue", "import", "--dir", dir, "--instrument", "A", "--only", "id=9", own)
 	check(r.T, r.command("countinghouse", "import", "--dir", dir, "--instrument", "A", own).Run())
 	r.fails("--own-venue", "import", "--dir", dir, "--instrument", "A", r.trades(1))
-	publish(2, "13:00:20.25")
+	publish(2, "13:00:20.25", "")
 	const day = `select string_agg(concat_ws(' ', cluster, open::int, close::int, trades, volume::int, vwap, (select count(*) from instruments where instrument = 'A')))
 		from bars('1d') where instrument = 'A'`
 	if got := *sql.table(day).Rows[0][0]; got != "main 9 2 3 4 5.25 1" {
 		r.Errorf("the day of the move is %s", got)
 	}
-	for lookup, want := range map[string]int{"fills?accountText=al": 1, "trades?tradeId=2": 1, "trades?tradeId=2&clusters=history": 1, "trades?instrument=A": 3} {
+
+	// The engine has numbers beside the file's texts. It has t-3 before the import, and gets t-4 after it.
+	const cy = `, "takerSide": "buy", "takerAccount": 77, "takerAccountText": "cy"`
+	publish(3, "14:00:00", `, "tradeText": "t-3"`+cy)
+	save := func(text string) []string {
+		check(r.T, os.WriteFile(own, []byte("id,time,price,qty,taker_account,taker_fee,note\n"+text), 0o600))
+		return []string{"import", "--dir", dir, "--instrument", "A", "--own-venue", "--columns", "fields=note", own}
+	}
+	const texts = "t-0,2025-01-02 13:30,7,1,cy,0.50,é\nt-3,2025-01-02 14:00,3,1,cy,,\nt-4,2025-01-02 15:00,4,1,cy,0,\n"
+	r.fails("Check --time-zone", append(save(texts), "--time-zone", "-08:00")...)
+	r.fails("would count twice", append(save(texts), "--time-zone", "UTC", "--columns", "id=,ignore=id")...)
+	for range 2 {
+		check(r.T, r.command("countinghouse", append(save(texts), "--time-zone", "UTC")...).Run())
+	}
+	r.fails("without the same accounts", append(save("t-0,2025-01-02 13:30,7,1,cy,0.6,é"), "--time-zone", "UTC")...)
+	publish(4, "15:00:00", `, "tradeText": "t-4"`+cy)
+	if got := *sql.table("select concat_ws(' ', count(*), (select count(*) from public.busts)) from public.trades where instrument = 'A'").Rows[0][0]; got != "6 0" {
+		r.Errorf("trades and busts: %s", got)
+	}
+	for lookup, want := range map[string]int{
+		"fills?accountText=al": 2, "trades?tradeId=2": 1, "trades?tradeId=2&clusters=history": 1, "trades?instrument=A": 6,
+		"fills?account=bo": 1, "fills?account=cy": 3, "fills?account=77": 3, "trades?tradeId=t-4": 1,
+	} {
 		var page struct{ Found []any }
 		answer, err := http.Get("http://" + up.HTTP + "/v1/" + lookup)
 		check(r.T, err)
@@ -130,8 +152,12 @@ func (r importRig) besideAnEngine() {
 			r.Errorf("%s finds %v", lookup, page.Found)
 		}
 	}
+	check(r.T, r.command("countinghouse", "import", "--dir", dir, "--undo", "5,6").Run())
+	if got := *sql.table("select string_agg(cluster || ' ' || instrument, ', ' order by cluster) from instruments").Rows[0][0]; got != "history BTC-GBP, main A" {
+		r.Errorf("after the undo, the markets are %s", got)
+	}
 	check(r.T, r.command("countinghouse", "forget", "--dir", dir, "history").Run())
-	expectSum("2.00")
+	expectSum("4.00")
 }
 
 func (r importRig) afterTrimming() {
