@@ -134,7 +134,7 @@ SELECT instrument, tick_size, internal_stated(instrument, 'base', internal_key()
 FROM (
   SELECT instrument, arg_max(tick_size, seq) AS tick_size, {{if .Foreign}}arg_max(fields, seq) AS fields, {{end}}max(seq) AS listed FROM temp.main.stored_terms GROUP BY instrument
 ) LEFT JOIN (SELECT instrument, max(seq) AS ended, arg_max(time, seq) AS ended_at FROM temp.main.stored_trading_states WHERE delisted GROUP BY instrument) USING (instrument)
-{{- if .LosesMarkets}} WHERE instrument IN (SELECT instrument FROM {{template "unbusted trades" .}}){{end}};
+{{- if .OfImports}} WHERE instrument IN (SELECT instrument FROM {{template "unbusted trades" .}}){{end}};
 
 CREATE OR REPLACE TEMP VIEW terms AS
 SELECT time, instrument, tick_size,

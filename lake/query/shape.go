@@ -51,7 +51,7 @@ var viewMacros = func() map[string]*macro {
 type shape struct {
 	Common       bool   // the cluster is part of the common view
 	Continues    bool   // it has imported trades that an engine may have too
-	LosesMarkets bool   // an import that is hidden or taken back may have listed markets that have no trade
+	OfImports    bool   // its markets stay listed if their import is hidden or taken back
 	Foreign      bool   // another engine has written the records
 	Currency     string // its currency, as an SQL literal
 	Assets       bool   // it has stated amounts of named assets, which have more decimals than the currency
@@ -96,7 +96,7 @@ func (c *cut) shape() shape {
 		Busts: k.lastBust > 0, LateLots: c.lots.anyLate,
 		WideLots: overflows(k.lotsMax, c.through), WideTurnover: overflows(k.lotsMax, k.ticksMax), idShape: c.ids,
 	}
-	s.LosesMarkets = c.isOfImports() && (s.Busts || c.hidesImport)
+	s.OfImports = c.isOfImports()
 	if k.foreign && k.asSent {
 		s.AsSent, s.StatedDecimals, s.QuantityDecimals = true, int(k.stated.Price), c.quantityDecimals()
 	}

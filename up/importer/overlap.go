@@ -64,11 +64,19 @@ func (s share) includes(trade int) bool {
 // replacedBy returns an earlier trade that a series lacks although it adds one, or nil. A file that it only touches does not count.
 func (in *instant) replacedBy(own share) *row {
 	for i, has := range own.has {
-		if !has && !in.trades[i].touches(in.trades[own.from].origin) {
+		if !has && !in.trades[i].touches(in.trades[own.from].origin) && !in.trades[i].goesOnAfter(in.trades[own.from:own.to]) {
 			return new(in.trades[i])
 		}
 	}
 	return nil
+}
+
+// goesOnAfter reports whether an engine's trade has a later id and other amounts than the rows with which a file ends.
+func (r row) goesOnAfter(last []row) bool {
+	mayBeIt := func(other row) bool {
+		return other.ID == "" || !precedes(other.ID, r.ID) || bare(other.Trade) == bare(r.Trade)
+	}
+	return r.isOfEngine() && last[0].edges&atLast != 0 && !slices.ContainsFunc(last, mayBeIt)
 }
 
 // checkMerge refuses to guess for a file that is no copy of the others: its row may equal one of theirs by chance.

@@ -3,6 +3,9 @@ package importer
 import (
 	"strings"
 	"testing"
+
+	"github.com/countinghouse/countinghouse/record/decimal"
+	"github.com/countinghouse/countinghouse/up/tradefile"
 )
 
 // step is a command, the file that it names, and a part of what it prints.
@@ -42,6 +45,18 @@ func TestNoAccountOrFeeOfARepeatedRowIsLost(t *testing.T) {
 		{"", "C.csv" + head + first + "1,al,bo,2", "Skipped 1 "},
 		{"", "C.csv" + head + "1700000001,6,1,1,,,", "--engine history-NAME"},
 	})
+}
+
+func TestAFileMayEndWithinAnInstantOfTheEngine(t *testing.T) {
+	trade := func(id string, price int64) tradefile.Trade {
+		return tradefile.Trade{ID: id, Price: decimal.Decimal{Units: price}}
+	}
+	for ofFile, want := range map[tradefile.Trade]bool{trade("9", 4): false, trade("9", 5): true, trade("11", 4): true, trade("", 4): true} {
+		in := instant{trades: []row{{Trade: trade("10", 5), series: inStore, line: inEngine}, {Trade: ofFile, edges: atLast}}}
+		if isLacking := in.replacedBy(share{from: 1, to: 2, has: []bool{false}}) != nil; isLacking != want {
+			t.Errorf("%+v: %v", ofFile, isLacking)
+		}
+	}
 }
 
 func TestAMarketsImportsAreOfOneVenue(t *testing.T) {
