@@ -220,6 +220,7 @@ func TestClustersShareTheTypeOfAnID(t *testing.T) {
 	spot.send("trade 'tradeText': 'x', 'takerAccountText': 'alice', " + someTrade)
 	futures.send("trade 'tradeId': 9, "+someTrade, "trade 'tradeId': 10, "+someTrade)
 	c, _ := commonView(t, spot.entry, futures.entry)
+	replies{"select count(*) from trades": "3"}.check(t, "common view", c) // a cluster's ids count once it has been read
 	replies{
 		"select cluster, trade_id from trades where trade_id in (9, 'x') order by cluster": "futures 9; spot x",
 		"select trade_id from trades where cluster = 'spot' order by trade_id":             "x",
