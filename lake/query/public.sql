@@ -4,14 +4,15 @@
 {{- define "standing trades"}}{{if .Continues}}(FROM {{template "unbusted trades" .}} WHERE NOT internal_is_repeated(global_seq)){{else}}{{template "unbusted trades" .}}{{end}}{{end}}
 
 {{- /* Each trade that was busted, at the time of its bust. Another engine's bust may leave out accounts and fees, or fit no trade.
-With the .View "whole", a row has the fields and data of its trade, where the bust has none in their place. */}}
+With the .View "whole", a row has the fields and data of its trade, where the bust has none in their place. What an import has
+taken back is then left out, because no venue has busted it. */}}
 {{- define "busted trades"}}
 {{- if and .Foreign .Busts}}(
   SELECT t.* REPLACE (b.time AS time, b.global_seq AS global_seq, b.seq AS seq, b.trading_day AS trading_day, {{if eq .View "whole"}}
     CASE WHEN t.fields IS NULL OR b.fields IS NULL THEN coalesce(b.fields, t.fields) ELSE CAST(json_merge_patch(t.fields, b.fields) AS VARCHAR) END AS fields, coalesce(b.data, t.data) AS data
     {{- else}}b.fields AS fields, b.data AS data{{end}})
   FROM (FROM temp.main.stored_trades WHERE internal_bust_of(global_seq, internal_key()) > 0) t
-  JOIN temp.main.stored_busts b ON b.global_seq = internal_bust_of(t.global_seq, internal_key())
+  JOIN temp.main.stored_busts b ON b.global_seq = internal_bust_of(t.global_seq, internal_key()){{if eq .View "whole"}} WHERE b.trade_id <> 0{{end}}
 ){{else}}temp.main.stored_busts{{end}}{{end}}
 
 {{- /* The rows of stored.order_events, with the quantity and the text of the client's id. Our exchange records a long text in the transaction
@@ -135,7 +136,8 @@ SELECT instrument, tick_size, internal_stated(instrument, 'base', internal_key()
        if(ended > listed, ended_at, NULL) AS delisted_at, {{template "fields" .}}
 FROM (
   SELECT instrument, arg_max(tick_size, seq) AS tick_size, {{if .Foreign}}arg_max(fields, seq) AS fields, {{end}}max(seq) AS listed FROM temp.main.stored_terms GROUP BY instrument
-) LEFT JOIN (SELECT instrument, max(seq) AS ended, arg_max(time, seq) AS ended_at FROM temp.main.stored_trading_states WHERE delisted GROUP BY instrument) USING (instrument);
+) LEFT JOIN (SELECT instrument, max(seq) AS ended, arg_max(time, seq) AS ended_at FROM temp.main.stored_trading_states WHERE delisted GROUP BY instrument) USING (instrument)
+{{- if .OfImports}} WHERE instrument IN (SELECT instrument FROM {{template "unbusted trades" .}}){{end}};
 
 CREATE OR REPLACE TEMP VIEW terms AS
 SELECT time, instrument, tick_size,

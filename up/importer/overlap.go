@@ -64,11 +64,19 @@ func (s share) includes(trade int) bool {
 // replacedBy returns an earlier trade that a series lacks although it adds one, or nil. A file that it only touches does not count.
 func (in *instant) replacedBy(own share) *row {
 	for i, has := range own.has {
-		if !has && !in.trades[i].touches(in.trades[own.from].origin) {
+		if !has && !in.trades[i].touches(in.trades[own.from].origin) && !in.trades[i].goesOnAfter(in.trades[own.from:own.to]) {
 			return new(in.trades[i])
 		}
 	}
 	return nil
+}
+
+// goesOnAfter reports whether an engine's trade has a later id and other amounts than the rows with which a file ends.
+func (r row) goesOnAfter(last []row) bool {
+	mayBeIt := func(other row) bool {
+		return other.ID == "" || !precedes(other.ID, r.ID) || bare(other.Trade) == bare(r.Trade)
+	}
+	return r.isOfEngine() && last[0].edges&atLast != 0 && !slices.ContainsFunc(last, mayBeIt)
 }
 
 // checkMerge refuses to guess for a file that is no copy of the others: its row may equal one of theirs by chance.
@@ -90,8 +98,15 @@ func (j *job) checkOverlap(s *series) error {
 	if lacks == nil {
 		return nil
 	}
+	var remedy string
+	switch {
+	case s.adds.ID != "" && lacks.ID != "":
+		remedy = "; --columns id= compares them without ids"
+	case lacks.isOfEngine():
+		remedy = "; export them with the engine's ids, or end the file before the engine's first trade"
+	}
 	return fmt.Errorf("%s is new, but the file lacks a trade of %s within its time: %s at %s on %s, in %s. "+
-		"If these are the same trades with other times, amounts or ids, they would count twice; --columns id= compares them without ids. "+
+		"If these are the same trades with other times, amounts or ids, they would count twice%s. "+
 		"%sIf they are of another market, give another --instrument. If they are further trades of this one, give --merge",
-		j.placeOf(*s.adds), s.market.name, lacks.Quantity, lacks.Price, timeText(lacks.Time), j.placeOf(*lacks), j.undoAdvice(*lacks, "was wrong"))
+		j.placeOf(*s.adds), s.market.name, lacks.Quantity, lacks.Price, timeText(lacks.Time), j.placeOf(*lacks), remedy, j.undoAdvice(*lacks, "was wrong"))
 }
