@@ -28,7 +28,7 @@ type terms struct {
 }
 
 const ledgerQuery = `SELECT global_seq, 'note' AS kind, hex(data) AS text, '' AS tick, '' AS lot FROM stored.asset_entries WHERE %s AND event = 'balance' AND account_text = '%s'
-UNION ALL SELECT 0, if(fields = '%s', 'own', 'other'), instrument, tick_size::VARCHAR, lot::VARCHAR FROM instruments`
+UNION ALL SELECT 0, if(concat(fields) = '%s', 'own', 'other'), instrument, tick_size::VARCHAR, lot::VARCHAR FROM instruments`
 
 // ledgerRow returns the row of ledgerQuery for an event, or nil.
 func ledgerRow(e *feedpb.Event) []string {
