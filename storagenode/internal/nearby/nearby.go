@@ -1,5 +1,4 @@
-// Package nearby lets a client call a node of its own process without a connection. That would be a third of a lookup's cost,
-// and a quarter of the wait for one durable record.
+// Package nearby lets a client call a node of its own process without a connection, which would be a third of a lookup's cost.
 package nearby
 
 import (
