@@ -105,6 +105,9 @@ func (s Source) Finish(req *storagepb.FinishRequest) (*storagepb.MoveStep, error
 	switch {
 	case leaving == nil && !req.Moved && s.dropped(req.Id) != nil:
 		return nil, rpcerr.New(storagepb.Code_CODE_NOT_OWNER, "the streams have moved to shard %s", req.Shard)
+	case leaving == nil && !req.Moved && req.History != "" && s.Identity.Name() == "":
+		return nil, rpcerr.New(storagepb.Code_CODE_FENCED, "the source has no history yet, and shard %s may have the only copies: "+
+			"start the source on its own volumes, or wait until the exchange has named it", req.Shard)
 	case leaving == nil:
 		return nil, s.checkTarget(req.Shard, lineage.Name(req.History), 0)
 	case !req.Moved:

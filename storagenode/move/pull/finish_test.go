@@ -11,11 +11,12 @@ import (
 // foreignSource is a target whose source runs on the volumes of another history.
 type foreignSource struct {
 	Shards
+	history   lineage.Name
 	hasClosed bool
 }
 
-func (*foreignSource) Finish(_ context.Context, _ *storagepb.Peer, req *storagepb.FinishRequest) error {
-	_, err := Source{Identity: &storagepb.Identity{History: string(lineage.New(2, 0))}}.Finish(req)
+func (f *foreignSource) Finish(_ context.Context, _ *storagepb.Peer, req *storagepb.FinishRequest) error {
+	_, err := Source{Identity: &storagepb.Identity{History: string(f.history)}}.Finish(req)
 	return err
 }
 
@@ -25,11 +26,13 @@ func (f *foreignSource) Step(context.Context, *storagepb.MoveState, *storagepb.M
 }
 
 func TestAfterALostQuorumOnlyTheRealSourceLetsAMoveBeCalledOff(t *testing.T) {
-	for timeline, mayClose := range map[uint64]bool{0: true, 1: false} {
-		shards := new(foreignSource)
-		target := turn{Shards: shards, Target: Target{Timeline: timeline, History: lineage.New(1, 0)}, Progress: new(Progress), move: &storagepb.Move{CalledOff: true, Timeline: new(uint64)}}
-		if err := target.finish(t.Context()); shards.hasClosed != mayClose {
-			t.Errorf("in timeline %d, the copies were dropped: %t; %v", timeline, shards.hasClosed, err)
+	for _, other := range []lineage.Name{lineage.New(2, 0), ""} {
+		for timeline, mayClose := range map[uint64]bool{0: true, 1: false} {
+			shards := &foreignSource{history: other}
+			target := turn{Shards: shards, Target: Target{Timeline: timeline, History: lineage.New(1, 0)}, Progress: new(Progress), move: &storagepb.Move{CalledOff: true, Timeline: new(uint64)}}
+			if err := target.finish(t.Context()); shards.hasClosed != mayClose {
+				t.Errorf("with a source of history %s, in timeline %d, the copies were dropped: %t; %v", other.ID(), timeline, shards.hasClosed, err)
+			}
 		}
 	}
 }
