@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/countinghouse/countinghouse/record"
@@ -86,7 +88,7 @@ func (c *Config) loadOwn(ctx context.Context, w Wanted) (Checkpoint, error) {
 }
 
 // vet returns why a checkpoint is not of the stored history. If only one of the two has a name, a stored record is the
-// evidence: the checkpoint's last one, or else its last one of the accounts.
+// evidence: the checkpoint's last one, or else its last one of a stream.
 func (c *Config) vet(ctx context.Context, name lineage.Name, checkpoint Checkpoint) (foreign, err error) {
 	s := checkpoint.Head()
 	part, found := fmt.Sprint("the checkpoint of record ", s.GlobalSeq), s.History
@@ -99,8 +101,8 @@ func (c *Config) vet(ctx context.Context, name lineage.Name, checkpoint Checkpoi
 		r = rs[0]
 		return enough
 	})
-	if err == nil && s.AccountSeq > 0 {
-		r, err = c.recordAt(ctx, accountStream, s.AccountSeq)
+	if err == nil {
+		r, err = c.storedEndOf(ctx, checkpoint)
 	}
 	switch {
 	case err != nil && !isAny(err, enough, rpcerr.ErrTrimmed):
@@ -111,6 +113,23 @@ func (c *Config) vet(ctx context.Context, name lineage.Name, checkpoint Checkpoi
 		return nil, nil
 	}
 	return &lineage.ForeignError{Part: part, Own: name, Found: found}, nil
+}
+
+// storedEndOf returns the stored record at which one of a checkpoint's streams ends, or none if storage reaches none of these ends.
+// The accounts come first, because they are on the journal's shard.
+func (c *Config) storedEndOf(ctx context.Context, checkpoint Checkpoint) (r record.Record, err error) {
+	ends := checkpoint.LastSeqs()
+	instruments := slices.DeleteFunc(slices.Collect(maps.Keys(ends)), func(stream record.Symbol) bool { return stream == accountStream })
+	slices.SortFunc(instruments, func(a, b record.Symbol) int { return cmp.Compare(a.String(), b.String()) })
+	for _, stream := range append([]record.Symbol{accountStream}, instruments...) {
+		if ends[stream] == 0 {
+			continue
+		}
+		if r, err = c.recordAt(ctx, stream, ends[stream]); err != nil || r.Seq > 0 {
+			break
+		}
+	}
+	return r, err
 }
 
 // Fetch returns the newest wanted checkpoint of all sources that is later than after, or nil.

@@ -239,7 +239,7 @@ func (p *person) help() bool {
 			return true
 		}
 	}
-	if p.moveFilesAway() {
+	if p.emptyStandbyAhead() {
 		return true
 	}
 	return (p.unbranched || p.mayLackBranch()) && p.resetReaders()
@@ -248,16 +248,9 @@ func (p *person) help() bool {
 // mayLackBranch reports whether an old outbox may have ended where old shards did, so that its start saw no loss.
 func (w *world) mayLackBranch() bool { return w.damaged && w.staleOutbox && w.active().leased() }
 
-// moveFilesAway helps an exchange whose files no name tells from the right ones.
-func (p *person) moveFilesAway() bool {
+// emptyStandbyAhead helps a standby whose records no branch tells from the right ones.
+func (p *person) emptyStandbyAhead() bool {
 	for _, x := range p.pair {
-		s, _, _ := x.disk.Newest()
-		isUnnamedStranger := s != nil && s.History == "" && p.byTime[s.Time] == nil
-		if isUnnamedStranger && x.trading == nil {
-			p.note(p.name, "moves another venue's unnamed checkpoints away", 0)
-			x.restart(x.disk, 0).disk.checkpoints = nil
-			return true
-		}
 		if p.mayLackBranch() && x.following != nil && x.following.Lag().Lost {
 			p.note(p.name, "gives a standby that is ahead an empty disk", 0)
 			x.restart(new(disk), 0)

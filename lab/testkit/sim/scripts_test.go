@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
+	"github.com/countinghouse/countinghouse/record/frame"
 	"github.com/countinghouse/countinghouse/recorder/journal"
 )
 
@@ -109,6 +110,15 @@ var scripts = []struct {
 		s := p.shards[0]
 		p.Park(ctx, settleMax, func() bool { return s.identity != nil })
 		s.goBack(s.earlier[len(s.earlier)-1:], 1)
+	}},
+	{"another venue's unnamed checkpoint ends within old data, and has more accounts' records", func(ctx context.Context, p *person) {
+		p.giantDue = true
+		p.Park(ctx, settleMax, func() bool { return p.tip().end > frame.RecordsMax })
+		p.leaveOldData(ctx, withoutJournal)
+		p.Park(ctx, settleMax, p.isMigrated)
+		for _, x := range p.pair {
+			p.aim(x, 0, 0).replaceCheckpoints(otherVenues()[3].disk)
+		}
 	}},
 }
 
