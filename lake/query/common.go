@@ -87,13 +87,18 @@ func (r relation) in(c *cut) string {
 }
 
 // showCommon is show for the common view. A relation that the statement can only list gets no rows.
-func (w *window) showCommon(ctx context.Context, words []string) (err error) {
+func (w *window) showCommon(ctx context.Context, query string) error {
+	listsImports, err := w.joinsTradesByCluster(ctx, query)
+	if err != nil {
+		return err
+	}
+	words := wordsOf(query)
 	read := relationsIn(words)
 	shown, lists := read, w.engine.lists(words)
 	if lists {
 		shown = relations()
 	}
-	unions, listsImports := make(map[string]*definition), joinsTradesByCluster(words)
+	unions := make(map[string]*definition)
 	for name, r := range shown {
 		var cuts []*cut
 		if _, isRead := read[name]; isRead {

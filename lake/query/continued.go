@@ -7,13 +7,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
 
+	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/record/imports"
@@ -64,12 +64,37 @@ func isOfTrades(name string) bool { return name == "trades" || name == "fills" }
 
 func isOfBars(name string) bool { return barSteps[strings.TrimPrefix(name, constantPrefix)] != "" }
 
-// joinByCluster matches the words of USING (instrument, cluster) and of t.cluster = i.cluster.
-var joinByCluster = regexp.MustCompile(`\b(using (\w+ )?cluster|cluster \w+ cluster|natural)\b`)
+// joinsTradesByCluster reports whether a statement reads trades, and looks for rows of instruments by their cluster. It then needs
+// the row that has an imported trade's own cluster.
+func (w *window) joinsTradesByCluster(ctx context.Context, query string) (bool, error) {
+	words := wordsOf(query)
+	namesBoth := slices.Contains(words, "instruments") && slices.ContainsFunc(words, isOfTrades)
+	if !namesBoth || !slices.ContainsFunc(w.seen, (*cut).mayContinue) {
+		return false, nil
+	}
+	plan, err := w.markedPlan(ctx, sqltext.Tokens(query), marks{"instruments", []string{clusterColumn}})
+	refusal, _ := field(plan, "error_message").(string)
+	clashes := strings.Contains(refusal, "different collation") // the plan of a correlated subquery would have lost the mark
+	return clashes || hasMarked(plan, equated), err
+}
 
-// joinsTradesByCluster reports whether a statement may look for the row of instruments that has an imported trade's own cluster.
-func joinsTradesByCluster(words []string) bool {
-	return slices.ContainsFunc(words, isOfTrades) && !slices.ContainsFunc(words, isOfBars) && joinByCluster.MatchString(strings.Join(words, " "))
+var plannedEqualities = []string{"COMPARE_EQUAL", "COMPARE_NOT_DISTINCT_FROM"}
+
+// equated returns the expressions that a node of a plan tests for equality, with the parts of those that are rows or calls.
+func equated(node map[string]any) (operands []any) {
+	kind, _ := node["type"].(string)
+	joinsBy, _ := node["comparison"].(string)
+	switch {
+	case slices.Contains(plannedEqualities, joinsBy):
+		operands = []any{node["left"], node["right"]}
+	case slices.Contains(plannedEqualities, kind):
+		operands = []any{node}
+	}
+	for i := 0; i < len(operands); i++ {
+		parts, _ := field(operands[i], "children").([]any)
+		operands = append(operands, parts...)
+	}
+	return operands
 }
 
 // inTermsOfEngine sets the values of imported trades that are joined with continuedMarkets.

@@ -24,3 +24,32 @@ func TestAMarketOfTwoEnginesStaysApartFromItsHistory(t *testing.T) {
 	two, _ := commonView(t, history.entry, spot.entry, futures.entry)
 	replies{ofSpot: "1", "select sum(trades) from bars('1d')": "3"}.check(t, "two engines", two)
 }
+
+func TestEveryJoinFindsOneInstrumentForAnImportedTrade(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	history, spot := openStore(t, "history"), openStore(t, "spot")
+	must(history.engine.List(t.Context(), &pb.ListRequest{Listings: []*pb.Listing{{Instrument: "A", Fields: imports.OwnVenue()}}}))
+	history.send("trade 'tradeId': 1, " + someTrade)
+	spot.send("trade 'tradeId': 2, " + someTrade)
+	want := replies{"select count(*) from instruments": "1"}
+	for _, join := range []string{
+		"trades join instruments using (instrument)",
+		"trades join instruments using (instrument, cluster)",
+		"(select *, 1 as one from trades) join (select *, 1 as one from instruments) using (one, instrument, cluster)",
+		"trades t join instruments i on t.cluster is not distinct from i.cluster",
+		"trades t, instruments i where (t.cluster, t.instrument) = (i.cluster, i.instrument)",
+		"trades t, instruments i where t.cluster || t.instrument = i.cluster || i.instrument",
+		"trades where (cluster, instrument) in (select cluster, instrument from instruments)",
+		"trades t where exists (from instruments where cluster = t.cluster)",
+		"trades t where (select max(instrument) from instruments where cluster = t.cluster and instrument = t.instrument) = 'A'",
+		"trades t join instruments i using (instrument) where i.cluster <> 'futures' and (t.cluster = 'spot' or t.cluster = 'history')",
+		"(select cluster as source from trades) join instruments on source = cluster",
+		"trades t join instruments using (instrument) join trades u on u.cluster = t.cluster",
+		"trades join instruments using (instrument, cluster) where instrument in (select instrument from bars('1d'))",
+	} {
+		want["select count(*) from "+join] = "2"
+	}
+	both, _ := commonView(t, history.entry, spot.entry)
+	want.check(t, "a continued market", both)
+}

@@ -1,7 +1,6 @@
 package query
 
 // A column with both numbers and texts is a text, in which 10 comes before 9. So a statement that sorts by it is refused.
-// In the outline such a column gets a collation, which DuckDB carries through aliases and subqueries into the plan.
 
 import (
 	"context"
@@ -12,8 +11,6 @@ import (
 
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 )
-
-const mixedMark = "binary"
 
 // orderingWords are those without which a statement compares nothing by size.
 var orderingWords = []string{"order", "<", "<=", ">", ">=", "between", "min", "max", "least", "greatest", "arg_min", "arg_max", "min_by", "max_by"}
@@ -38,7 +35,7 @@ func (w *window) checkOrderOfIDs(ctx context.Context, tokens []sqltext.Token) er
 	if at < 0 && !sortsByPlace(tokens) {
 		return nil
 	}
-	plan, err := w.markedPlan(ctx, tokens, mixed)
+	plan, err := w.markedPlan(ctx, tokens, marks{columns: mixed})
 	if err != nil || !hasMarked(plan, orderedBy) {
 		return err
 	}
@@ -50,8 +47,8 @@ func (w *window) checkOrderOfIDs(ctx context.Context, tokens []sqltext.Token) er
 		"Write "+name+"::text to sort or compare them as texts, or try_cast("+name+" AS bigint) for the numbers alone.")
 }
 
-// markedPlan returns the plan of a statement in which some columns have mixedMark.
-func (w *window) markedPlan(ctx context.Context, tokens []sqltext.Token, marked []string) (plan any, _ error) {
+// markedPlan returns the plan of a statement in which some columns have markCollation.
+func (w *window) markedPlan(ctx context.Context, tokens []sqltext.Token, marked marks) (plan any, _ error) {
 	query := withUnknownValues(withoutMarksInCasts(tokens))
 	if inner, ok := explained(query); ok {
 		query = inner
@@ -100,7 +97,7 @@ var (
 	bySecondArgument = []string{"arg_min", "arg_max", "min_by", "max_by"}
 )
 
-// hasMarked reports whether a node in a part of a plan uses a value with mixedMark in some way.
+// hasMarked reports whether a node in a part of a plan uses a value with markCollation in some way.
 func hasMarked(part any, usedBy func(node map[string]any) []any) bool {
 	isWithin := func(inner any) bool { return hasMarked(inner, usedBy) }
 	switch part := part.(type) {
@@ -140,7 +137,7 @@ func orderedBy(node map[string]any) []any {
 }
 
 func isMarked(expression any) bool {
-	return field(expression, "return_type", "type_info", "collation") == mixedMark
+	return field(expression, "return_type", "type_info", "collation") == markCollation
 }
 
 // field follows a path of keys through decoded JSON. It returns nil if the path ends early.

@@ -70,11 +70,33 @@ func (w *window) describeIn(ctx context.Context, r relation, c *cut) ([]Column, 
 
 // sketch defines on the outline what a query may name.
 func (w *window) sketch(ctx context.Context, query string) error {
-	return w.sketchMarking(ctx, query, nil)
+	return w.sketchMarking(ctx, query, marks{})
 }
 
-// sketchMarking is sketch, and gives some columns of texts the collation mixedMark.
-func (w *window) sketchMarking(ctx context.Context, query string, marked []string) error {
+// markCollation changes no order. DuckDB carries it through aliases and subqueries into the plan.
+const markCollation = "binary"
+
+// clashingCollation makes DuckDB refuse a comparison with a column that has markCollation.
+const clashingCollation = "posix"
+
+// marks names the columns of texts that get markCollation in the outline.
+type marks struct {
+	relation string // empty for all; otherwise these columns of the other relations get clashingCollation
+	columns  []string
+}
+
+func (m marks) collationOf(r relation, column Column) string {
+	switch {
+	case column.Type.ID != bindings.TypeVarchar || !slices.Contains(m.columns, column.Name):
+		return ""
+	case m.relation == "" || m.relation == r.name:
+		return markCollation
+	}
+	return clashingCollation
+}
+
+// sketchMarking is sketch with marked columns.
+func (w *window) sketchMarking(ctx context.Context, query string, marked marks) error {
 	if err := w.openOutline(ctx); err != nil {
 		return err
 	}
@@ -106,12 +128,12 @@ func (w *window) publicColumns(ctx context.Context, r relation) ([]Column, error
 }
 
 // standIn returns the relation's query in the outline.
-func (r relation) standIn(columns []Column, marked []string) string {
+func (r relation) standIn(columns []Column, marked marks) string {
 	var nulls, names strings.Builder
 	for _, column := range columns {
 		fmt.Fprintf(&nulls, ", NULL::%s", column.Type)
-		if column.Type.ID == bindings.TypeVarchar && slices.Contains(marked, column.Name) {
-			fmt.Fprintf(&nulls, ` COLLATE "%s"`, mixedMark)
+		if collation := marked.collationOf(r, column); collation != "" {
+			fmt.Fprintf(&nulls, ` COLLATE "%s"`, collation)
 		}
 		fmt.Fprintf(&names, `, "%s"`, column.Name)
 	}

@@ -36,7 +36,7 @@ func (w *window) checkSplitIDs(ctx context.Context, tokens []sqltext.Token) erro
 		if !w.isSplit(idKindOf[column]) || !isNamed && !has(tokens, matchingWords...) {
 			continue
 		}
-		plan, err := w.markedPlan(ctx, tokens, []string{column})
+		plan, err := w.markedPlan(ctx, tokens, marks{columns: []string{column}})
 		if err != nil {
 			return err
 		}

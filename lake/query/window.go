@@ -78,10 +78,10 @@ func (w *window) seesRemote() bool {
 
 // show defines the tables, views and macros that a query may name, over the cuts that the connection sees.
 func (w *window) show(ctx context.Context, query string) error {
-	names := wordsOf(query)
 	if w.engine.Clusters != nil {
-		return w.showCommon(ctx, names)
+		return w.showCommon(ctx, query)
 	}
+	names := wordsOf(query)
 	if w.engine.lists(names) {
 		names = w.seen[0].names()
 	}
