@@ -11,6 +11,8 @@ import (
 // BoundMemory fails the test if the process's peak memory grows by more than bytes while f runs.
 func BoundMemory(t testing.TB, bytes int64, f func()) {
 	t.Helper()
+	const usualGCPercent = 100 // GOGC, which speeds up builds, would change the peak
+	defer debug.SetGCPercent(debug.SetGCPercent(usualGCPercent))
 	debug.FreeOSMemory()
 	// This resets the peak to the current usage.
 	if err := os.WriteFile("/proc/self/clear_refs", []byte("5"), 0); err != nil {
