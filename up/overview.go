@@ -91,12 +91,20 @@ func (o *overseer) look(ctx context.Context) overview {
 	for _, c := range view.Clusters {
 		view.Problems = append(view.Problems, c.problems...)
 	}
-	view.Problems = append(view.Problems, found.problems...)
+	view.Problems = causesOf(append(view.Problems, found.problems...), v.up.Dir)
 	view.Disk = fullestDisk(dirs)
 	if d := view.Disk; d != nil && d.Free < diskBytesLow {
 		view.Problems = append(view.Problems, fmt.Sprintf("The disk of %s has only %d MiB left: make room, or publishing will be refused", d.dir, d.Free>>20))
 	}
 	return view
+}
+
+// causesOf replaces the many problems that follow from a lost directory with one.
+func causesOf(problems []string, dir string) []string {
+	if updir.MayExist(dir) {
+		return problems
+	}
+	return []string{fmt.Sprintf("The folder %s was moved or deleted. Stop up, and put the folder back, or start up with its new place as --dir", dir)}
 }
 
 // inspect does not take a caller's context, because others get its findings too.

@@ -45,3 +45,13 @@ func TestTheOverviewNamesAllThatIsMissing(t *testing.T) {
 		}
 	}
 }
+
+func TestALostFolderIsTheOnlyProblem(t *testing.T) {
+	dir, problems := t.TempDir(), []string{"Engine main is down", "Queries fail"}
+	if got := causesOf(problems, dir); len(got) != len(problems) {
+		t.Errorf("with the folder: %q", got)
+	}
+	if got := causesOf(problems, filepath.Join(dir, "gone")); len(got) != 1 || !strings.Contains(got[0], "gone was moved or deleted") {
+		t.Errorf("without it: %q", got)
+	}
+}

@@ -445,7 +445,7 @@ func (c *session) parse(m *pgproto3.Parse) error {
 		return err
 	}
 	if len(all) > 1 {
-		return &failure{code: syntaxError, message: "a prepared statement can not have several commands"}
+		return &failure{code: syntaxError, message: "send one statement at a time: a prepared statement can not have several"}
 	}
 	if _, replaces := c.statements[m.Name]; !replaces && len(c.statements) >= statementsMax {
 		return &failure{code: limitExceeded, message: "there are too many prepared statements", hint: "Close some, for example by DEALLOCATE ALL."}

@@ -166,6 +166,8 @@ func run(ctx context.Context, conn *pgconn.PgConn, q *question, to *reply) ([]by
 	switch {
 	case err != nil:
 		return nil, err
+	case strings.TrimSpace(q.sql) == "":
+		return nil, status.Error(codes.InvalidArgument, "send one query, such as: select 1")
 	case len(statement.Fields) == 0: // such as SET, which would have no effect, and COPY, whose rows would be missed
 		return nil, status.Error(codes.InvalidArgument, "send one query, such as: select 1. For settings and CSV, add ?timeZone=, ?skipClusters= or ?format=csv")
 	case len(statement.ParamOIDs) != len(q.parameters):

@@ -205,6 +205,7 @@ test('a chart has gaps, the largest lines, a line for each group, and values', a
     await draws(`select ${hour('h')}, ${name}, h * 1.5 + ${name} - 1000 as turnover from range(3) a(h), range(1001, 1003) b(${name})`, /● 1002 5.*● 1001 4/)
   }
   await fitsAPhone('lines-phone')
+  await draws(`select ${hour('h')}, 1001 + h as who, h * 1.5 as turnover from range(3) a(h)`, '● turnover 3')
   await draws(`select ${hour('h // 2')}, h * 1.5 as price from range(6) a(h)`, 'drawn as dots')
 
   await draws("select 'I' || i as instrument, i * 1.5 as turnover, null::text as note from range(120) t(i)", /^turnoverI70105.*I119178.5Only the 50 largest of 120/)
@@ -218,6 +219,8 @@ test('SQL is exact, only reads, says when rows are missing, and can be cancelled
   assert.deepEqual((await sql('{"sql": "select 9223372036854775807, $1::numeric, null", "parameters": [0.10000000000000000001]}')).rows, [['9223372036854775807', '0.10000000000000000001', null]])
   assert.deepEqual((await sql('select to_timestamp(0)', '?timeZone=Asia/Shanghai')).rows, [['1970-01-01 08:00:00+08']])
   assert.match((await sql('delete from trades')).message, /only read/)
+  await ask('select array[1.5, 100]::numeric(38, 12)[]')
+  await shows('#rows', '{1.5,100}')
   await ask('from range(1500)')
   await shows('#cut', 'Only the first 1,000 rows')
   await page.route('**/v1/sql?format=csv', () => {}, { times: 1 }) // it never answers

@@ -1,5 +1,5 @@
 // The SQL box.
-import { absent, decimalsFor, padded, statement } from './api.js'
+import { absent, decimalsFor, padded, plain, statement } from './api.js'
 import { $, answer, count, make, set } from './dom.js'
 import { begin, editor, keep, replace } from './editor.js'
 import { plot } from './plot.js'
@@ -81,7 +81,8 @@ function table({ columns, rows }) {
   const kinds = columns.map(c => isNumber(c) ? 'number' : '')
   const brief = text => text.length > cellCharactersMax ? `${text.slice(0, cellCharactersMax)}… (${count(text.length)} characters)` : text
   const decimals = columns.map((c, i) => c.type === 'numeric' ? decimalsFor(rows.map(row => row[i])) : null)
-  const textOf = (value, i) => decimals[i] === null ? brief(value) : padded(value, decimals[i])
+  const trimmed = (value, i) => columns[i].type === 'numeric[]' ? value.replace(/[\d.]+/g, plain) : value
+  const textOf = (value, i) => decimals[i] === null ? brief(trimmed(value, i)) : padded(value, decimals[i])
   const cell = (value, i) => value === null ? make('td', { class: 'null ' + kinds[i] }, 'null') : make('td', { class: kinds[i] }, textOf(value, i))
   return make('table', {},
     make('thead', {}, make('tr', {}, ...columns.map((c, i) => make('th', { class: kinds[i] }, c.name, ' ', make('small', {}, c.type))))),

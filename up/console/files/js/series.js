@@ -30,11 +30,12 @@ export function groupsOf({ columns, rows }) {
   return named
 }
 
-// drawable returns the indexes of the columns that can be drawn. Those that may be names come last.
+// drawable returns the indexes of the columns that can be drawn. Those that may be names come last: the groups, and whole numbers before an amount.
 export function drawable(result) {
   const { columns, rows } = result, groups = groupsOf(result)
   const numbers = [...columns.keys()].filter(i => rows.length && isNumber(columns[i]) && !isID(columns[i]) && i !== axisOf(columns))
-  return [...numbers.filter(i => !groups.includes(i)), ...numbers.filter(i => groups.includes(i))]
+  const firstAmount = numbers.find(i => !isWhole(columns[i])) ?? 0, mayBeName = i => groups.includes(i) || i < firstAmount
+  return [...numbers.filter(i => !mayBeName(i)), ...numbers.filter(mayBeName)]
 }
 
 export const nameOf = (row, groups) => groups.map(i => row[i] ?? 'null').join(' · ')
