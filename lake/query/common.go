@@ -88,7 +88,7 @@ func (r relation) in(c *cut) string {
 
 // showCommon is show for the common view. A relation that the statement can only list gets no rows.
 func (w *window) showCommon(ctx context.Context, query string) error {
-	listsImports, err := w.joinsTradesByCluster(ctx, query)
+	use, err := w.listingUseOf(ctx, query)
 	if err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func (w *window) showCommon(ctx context.Context, query string) error {
 		if _, isRead := read[name]; isRead {
 			cuts = w.seen
 		}
-		if unions[name], err = w.union(ctx, r, cuts, listsImports); err != nil {
+		if unions[name], err = w.union(ctx, r, cuts, use); err != nil {
 			return err
 		}
 		words = append(words, name)
@@ -130,8 +130,8 @@ func (w *window) dropInternalViews(ctx context.Context) error {
 	return nil
 }
 
-// union returns the definition of a relation over some cuts. With listsImports, instruments keeps the imports' rows of continued markets.
-func (w *window) union(ctx context.Context, r relation, cuts []*cut, listsImports bool) (*definition, error) {
+// union returns the definition of a relation over some cuts.
+func (w *window) union(ctx context.Context, r relation, cuts []*cut, use listingUse) (*definition, error) {
 	columns, err := w.commonColumns(ctx, r)
 	if err != nil {
 		return nil, err
@@ -139,7 +139,7 @@ func (w *window) union(ctx context.Context, r relation, cuts []*cut, listsImport
 	var branches []string
 	var markets string
 	d, name := new(definition), strings.TrimPrefix(r.name, constantPrefix)
-	if isOfBars(name) || isOfTrades(name) || name == "instruments" && !listsImports {
+	if isOfBars(name) || isOfTrades(name) || name == "instruments" {
 		markets = d.continuedMarkets(cuts)
 	}
 	joinsBars := markets != "" && isOfBars(name)
@@ -184,7 +184,7 @@ func (w *window) union(ctx context.Context, r relation, cuts []*cut, listsImport
 	if joinsBars {
 		rows = joinBars(columns, barSteps[name], rows, markets)
 	} else if markets != "" && name == "instruments" {
-		rows = fmt.Sprintf("FROM (%s) ANTI JOIN %s USING (instrument, cluster)", rows, markets)
+		rows = use.of(rows, markets)
 	}
 	d.text = r.as(rows)
 	return d, nil

@@ -64,18 +64,58 @@ func isOfTrades(name string) bool { return name == "trades" || name == "fills" }
 
 func isOfBars(name string) bool { return barSteps[strings.TrimPrefix(name, constantPrefix)] != "" }
 
-// joinsTradesByCluster reports whether a statement reads trades, and looks for rows of instruments by their cluster. It then needs
-// the row that has an imported trade's own cluster.
-func (w *window) joinsTradesByCluster(ctx context.Context, query string) (bool, error) {
+// listingUse is what a statement needs of the row that instruments has for a continued market.
+type listingUse int
+
+const (
+	once      listingUse = iota
+	byCluster            // it joins trades by their cluster, so the imported ones need a copy under theirs
+	ambiguous            // it also reads instruments elsewhere, where the copy may not belong
+)
+
+func (w *window) listingUseOf(ctx context.Context, query string) (listingUse, error) {
 	words := wordsOf(query)
 	namesBoth := slices.Contains(words, "instruments") && slices.ContainsFunc(words, isOfTrades)
 	if !namesBoth || !slices.ContainsFunc(w.seen, (*cut).mayContinue) {
-		return false, nil
+		return once, nil
 	}
-	plan, err := w.markedPlan(ctx, sqltext.Tokens(query), marks{"instruments", []string{clusterColumn}})
+	tokens := sqltext.Tokens(query)
+	plan, err := w.markedPlan(ctx, tokens, marks{"instruments", []string{clusterColumn}})
 	refusal, _ := field(plan, "error_message").(string)
 	clashes := strings.Contains(refusal, "different collation") // the plan of a correlated subquery would have lost the mark
-	return clashes || hasMarked(plan, equated), err
+	switch {
+	case !clashes && !hasMarked(plan, equated):
+		return once, err
+	case readingsOf(tokens, "instruments") > 1:
+		return ambiguous, nil
+	}
+	return byCluster, nil
+}
+
+// readingsOf counts the places where a statement may read a table.
+func readingsOf(tokens []sqltext.Token, table string) (n int) {
+	for i := 1; i < len(tokens); i++ {
+		isQualifier := i+1 < len(tokens) && tokens[i+1].Is(".")
+		if tokens[i].Name() == table && !isQualifier && !tokens[i-1].Is("as") {
+			n++
+		}
+	}
+	return n
+}
+
+const ambiguousListing = "this statement reads instruments more than once, and joins it by cluster, but the imported trades of a continued market " +
+	"have another cluster than its listing: join by instrument alone, or write a statement for each"
+
+// of returns the query for instruments, given that for the rows of all clusters, and continuedMarkets.
+func (use listingUse) of(rows, markets string) string {
+	listed := fmt.Sprintf("FROM (%s) ANTI JOIN %s USING (instrument, cluster)", rows, markets)
+	switch use {
+	case byCluster:
+		return fmt.Sprintf("%s UNION ALL SELECT i.* REPLACE (m.cluster AS cluster) FROM (%s) i JOIN %s m ON m.instrument = i.instrument AND m.engine = i.cluster", listed, rows, markets)
+	case ambiguous:
+		return fmt.Sprintf("FROM (%s) WHERE CASE WHEN (SELECT count(*) FROM %s) > 0 THEN error(%s) ELSE true END", rows, markets, quote(ambiguousListing))
+	}
+	return listed
 }
 
 var plannedEqualities = []string{"COMPARE_EQUAL", "COMPARE_NOT_DISTINCT_FROM"}

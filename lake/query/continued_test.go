@@ -31,8 +31,14 @@ func TestEveryJoinFindsOneInstrumentForAnImportedTrade(t *testing.T) {
 	history, spot := openStore(t, "history"), openStore(t, "spot")
 	must(history.engine.List(t.Context(), &pb.ListRequest{Listings: []*pb.Listing{{Instrument: "A", Fields: imports.OwnVenue()}}}))
 	history.send("trade 'tradeId': 1, " + someTrade)
+	must(spot.engine.List(t.Context(), &pb.ListRequest{Listings: []*pb.Listing{{Instrument: "A", Base: "X", Quote: "Y"}}}))
 	spot.send("trade 'tradeId': 2, " + someTrade)
-	want := replies{"select count(*) from instruments": "1"}
+	want := replies{
+		"select count(*) from instruments": "1",
+		"select instruments.base as instruments from trades join instruments using (instrument, cluster)":              "X; X",
+		"select count(*), (select count(*) from instruments) from trades join instruments using (instrument, cluster)": "refused: by instrument alone",
+		"select count(*), (select count(*) from instruments) from trades join instruments using (instrument)":          "2 1",
+	}
 	for _, join := range []string{
 		"trades join instruments using (instrument)",
 		"trades join instruments using (instrument, cluster)",
@@ -52,4 +58,19 @@ func TestEveryJoinFindsOneInstrumentForAnImportedTrade(t *testing.T) {
 	}
 	both, _ := commonView(t, history.entry, spot.entry)
 	want.check(t, "a continued market", both)
+}
+
+func TestAnImportedFeeCountsOnlyForItsOwnAccountAndAStandingTrade(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	history, spot := openStore(t, "history"), openStore(t, "spot")
+	must(history.engine.List(t.Context(), &pb.ListRequest{Listings: []*pb.Listing{{Instrument: "A", Fields: imports.OwnVenue()}}}))
+	const trade = "trade 'price': '5', 'quantity': '1', 'takerSide': 'SIDE_BUY', 'tradeId': "
+	history.send(trade+"1, 'takerAccount': 7, 'takerFee': '1'", trade+"2, 'takerAccount': 7, 'takerFee': '2'", trade+"3, 'takerAccount': 70, 'takerFee': '4'")
+	spot.send(trade+"1, 'takerAccount': 7", trade+"2, 'takerAccount': 7", trade+"3, 'takerAccount': 7", "bust 'tradeId': 2, 'price': '5', 'quantity': '1'")
+	both, _ := commonView(t, history.entry, spot.entry)
+	replies{
+		"select sum(fees)::int from statement(7)":                     "1",
+		"select count(*), sum(fee)::int from fills where account = 7": "2 1",
+	}.check(t, "a continued market", both)
 }

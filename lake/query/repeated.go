@@ -19,6 +19,9 @@ const repeatedMacro = "internal_is_repeated"
 // chargedMacro is repeatedMacro with a role, if the engine also states that side's fee: in the trade, or in the account's updates.
 const chargedMacro = "internal_is_charged"
 
+// undoneMacro is repeatedMacro with a role, if the engine has busted its copy.
+const undoneMacro = "internal_is_undone"
+
 // importedMacro has the columns of trades for the imported ones, with the repeated ones; see views.sql.
 const importedMacro = "internal_imported"
 
@@ -59,14 +62,23 @@ func overlapOf(history, engine *cut) (overlap, bool) {
 // sideTest returns a condition on one role's side of an engine's stored trade.
 type sideTest func(d *definition, engine *cut, role string) string
 
-// sideTests has what repeatedMacro and chargedMacro ask of a side.
-var sideTests = map[string]sideTest{repeatedMacro: hasAccount, chargedMacro: isCharged}
+// sideTests has what these macros ask of a side.
+var sideTests = map[string]sideTest{repeatedMacro: hasAccount, chargedMacro: isCharged, undoneMacro: isUndone}
 
 func hasAccount(_ *definition, _ *cut, role string) string { return role + "_account <> 0" }
 
 func isCharged(d *definition, engine *cut, role string) string {
 	return fmt.Sprintf("%s_account <> 0 AND (%s IS NOT NULL OR %[1]s_account IN (SELECT account FROM %[3]s WHERE fees <> 0))",
 		role, engine.shape().Fee(role), d.from(engine, storedName(tables.AccountUpdates)))
+}
+
+func isUndone(d *definition, engine *cut, _ string) string {
+	if !engine.shape().Busts {
+		return "false"
+	}
+	key := engine.of.prefix + keyMacro
+	d.uses = append(d.uses, key)
+	return fmt.Sprintf("internal_bust_of(global_seq, %s()) <> 0", key)
 }
 
 // pairs returns the query for some columns of the imported copy of each trade, with the global_seq of the engine's. If only one of
@@ -122,6 +134,11 @@ func (c *cut) repeated(macro string, cuts []*cut) *definition {
 // partyColumns are the columns of fills that trades has for each role, each with the column that says whether it is stated.
 var partyColumns = map[string]string{"account": "account", "account_text": "account", "order_id": "order_id", "order_text": "order_id", "fee": "fee", "fee_asset": "fee"}
 
+// contradict returns the condition that two accounts are known to differ. A number and a text may name the same one.
+func contradict(a, b string) string {
+	return fmt.Sprintf("coalesce(CAST(%s AS VARCHAR) <> CAST(%s AS VARCHAR) AND (try_cast(%[1]s AS UBIGINT) IS NULL) = (try_cast(%[2]s AS UBIGINT) IS NULL), false)", a, b)
+}
+
 // completed returns an engine's rows of trades or fills, with what only their imported copies state. copies selects the common
 // columns of trades. Later rows stay outside the join, so that a condition on an account skips their files.
 func (d *definition) completed(o overlap, columns []Column, rows, copies string) string {
@@ -131,7 +148,8 @@ func (d *definition) completed(o overlap, columns []Column, rows, copies string)
 			copied := func(name string) string {
 				return fmt.Sprintf("if(%s <> is_flipped, h.taker_%s, h.maker_%[2]s)", isTaker, name)
 			}
-			values[role+name] = fmt.Sprintf("if(e.%s IS NULL AND %s IS NOT NULL, %s, e.%s)", role+stated, copied(stated), copied(name), role+name)
+			isOthers := contradict("e."+role+"account", copied("account"))
+			values[role+name] = fmt.Sprintf("if(e.%s IS NULL AND %s IS NOT NULL AND NOT %s, %s, e.%s)", role+stated, copied(stated), isOthers, copied(name), role+name)
 		}
 	}
 	each := make([]string, len(columns))

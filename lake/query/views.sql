@@ -206,8 +206,9 @@ SELECT time, global_seq, instrument, trade_id, price, volume, {{$.Quantity}} AS 
        internal_side({{eq $role "taker"}}, taker_side) AS side, {{$.Fee $role}} AS fee, {{$.FeeAsset $role}} AS fee_asset,
        concat_ws(' ', if(taker_side = 'none', NULL, '{{$role}}'), {{$role}}_position_effect) AS detail
 {{- if $.Foreign}}, trade_text, {{$role}}_order_text AS order_text, {{$role}}_account_text AS account_text, fields, price_ticks IS NULL AS is_stated{{else}}, fee_asset AS asset{{end}}
-FROM {{if eq $.View "busts"}}{{template "busted trades" $}}{{else}}temp.main.stored_trades{{if $.Continues}} WHERE NOT internal_is_repeated(global_seq, of_role := '{{$role}}')
-{{- if eq $.View "payments"}} OR {{$.Fee $role}} IS NOT NULL AND NOT internal_is_charged(global_seq, of_role := '{{$role}}'){{end}}{{end}}{{end}}
+FROM {{if eq $.View "busts"}}{{template "busted trades" $}}{{else}}temp.main.stored_trades{{if $.Continues}} WHERE (NOT internal_is_repeated(global_seq, of_role := '{{$role}}')
+{{- if eq $.View "payments"}} OR {{$.Fee $role}} IS NOT NULL AND NOT internal_is_charged(global_seq, of_role := '{{$role}}'))
+  AND NOT internal_is_undone(global_seq, of_role := '{{$role}}'){{else}}){{end}}{{end}}{{end}}
 {{- end}}{{end}}
 {{- if .Continues}}
 CREATE OR REPLACE TEMP MACRO internal_imported() AS TABLE SELECT trade_id AS stored_id, {{template "columns of a trade" .For "trades"}} FROM {{template "unbusted trades" .}};
