@@ -15,6 +15,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/record/decimal"
 	"github.com/countinghouse/countinghouse/record/imports"
 	"github.com/countinghouse/countinghouse/storagenode/clusters"
@@ -27,13 +28,14 @@ import (
 const engineTradesMax = 1 << 22
 
 // engineQuery gives an engine's trades in the files' time, and its first hundred of each market, with which a backlog begins.
-// It has the first columns of tradesQuery, and then the texts of ids, which our exchange lacks.
+// It has the first columns of tradesQuery, then the texts of ids, which our exchange lacks, and the accounts.
 const engineQuery = `WITH first AS (SELECT unnest(min(global_seq, 100)) AS global_seq FROM trades WHERE %[1]s GROUP BY instrument)
-SELECT (global_seq IN (FROM first))::INT, 'trade', instrument, epoch_ns(time), price::VARCHAR, quantity::VARCHAR, taker_side, trade_id::VARCHAR, label, maker, taker FROM trades LEFT JOIN (
+SELECT (global_seq IN (FROM first))::INT, 'trade', instrument, epoch_ns(time), price::VARCHAR, quantity::VARCHAR, taker_side, trade_id::VARCHAR, label, maker, taker,
+  maker_account::VARCHAR, taker_account::VARCHAR FROM trades LEFT JOIN (
   SELECT global_seq, trade_text AS label, maker_account_text AS maker, taker_account_text AS taker
   FROM (FROM stored.trades UNION ALL BY NAME SELECT '' AS trade_text, '' AS maker_account_text, '' AS taker_account_text WHERE false) WHERE %[1]s AND (%[2]s OR global_seq IN (FROM first))
 ) USING (global_seq) WHERE %[1]s AND (%[2]s OR global_seq IN (FROM first))
-UNION ALL SELECT 0, 'listing', instrument, 0, lot::VARCHAR, base, quote, '', '', '', '' FROM instruments WHERE %[1]s`
+UNION ALL SELECT 0, 'listing', instrument, 0, lot::VARCHAR, base, quote, '', '', '', '', '', '' FROM instruments WHERE %[1]s`
 
 // liveMarket is what the engines in --dir have of a market, and how the files compare with that.
 type liveMarket struct {
@@ -45,6 +47,7 @@ type liveMarket struct {
 	names       map[string]bool         // of accounts
 
 	isShared bool          // a file has one of its trades by the id, or two of its names
+	differs  *row          // a new copy of one of its trades, with another side or other accounts
 	moved    *row          // a new trade with the id and the amounts of one at another time
 	movedBy  time.Duration // that far away
 	alone    span          // the times of the new trades that it lacks
@@ -53,7 +56,20 @@ type liveMarket struct {
 
 type liveTrade struct {
 	time             int64
+	side             record.Side
+	accounts         []string // each form of both accounts, or nil
 	hasID, isInFiles bool
+}
+
+// contradicts reports whether a copy of the trade has another side or another account. A number and a text may name the same one.
+func (t *liveTrade) contradicts(r row) bool {
+	isStranger := func(account string) bool {
+		hasItsForm := func(own string) bool { return own != "" && (numberOf(own) == 0) == (numberOf(account) == 0) }
+		return account != "" && slices.ContainsFunc(t.accounts, hasItsForm) && !slices.Contains(t.accounts, account)
+	}
+	maker, taker, _, _ := r.Details.Unpack()
+	sidesDiffer := t.side != 0 && r.Side != 0 && t.side != r.Side
+	return sidesDiffer || isStranger(maker.Account) || isStranger(taker.Account)
 }
 
 // secondDigest stands for a trade without an id.
@@ -120,21 +136,24 @@ func (j *job) takeLive(cluster string, cells []string) (err error) {
 		return fmt.Errorf("it has over %d in the files' time, so end them nearer to its first trade", engineTradesMax)
 	}
 	j.liveRows++
-	m.live.add(r.Trade, cells[8], cells[9:])
+	m.live.add(r.Trade, cells[8], cells[9:11], cells[11:])
 	return nil
 }
 
-func (l *liveMarket) add(t tradefile.Trade, label string, accounts []string) {
+func (l *liveMarket) add(t tradefile.Trade, label string, accountTexts, accounts []string) {
 	if l.trades == nil {
 		l.byDigest, l.names = make(map[uint64][]*liveTrade), make(map[string]bool)
 	}
-	own, labelled := &liveTrade{time: t.Time, hasID: t.ID != ""}, t
+	own, labelled := &liveTrade{time: t.Time, side: t.Side, hasID: t.ID != ""}, t
 	labelled.ID = cmp.Or(label, t.ID)
+	if !slices.Contains(accounts, "") {
+		own.accounts = slices.Concat(accounts, accountTexts)
+	}
 	l.trades = append(l.trades, own)
 	for _, digest := range slices.Compact([]uint64{secondDigest(t), repeatDigest(t), repeatDigest(labelled)}) {
 		l.byDigest[digest] = append(l.byDigest[digest], own)
 	}
-	for _, name := range accounts {
+	for _, name := range accountTexts {
 		isName := strings.IndexFunc(name, unicode.IsLetter) == 0 // other venues have the same numbers, and a chain's addresses
 		if isName && !l.names[name] {
 			l.names[strings.Clone(name)] = true
@@ -149,11 +168,11 @@ func (l *liveMarket) compare(r row) {
 	}
 	maker, taker, _, _ := r.Details.Unpack()
 	l.isShared = l.isShared || l.names[maker.Account] && l.names[taker.Account]
-	var isKnown bool
+	var isKnown, agrees bool
 	var away time.Duration
 	for _, t := range l.byDigest[secondDigest(r.Trade)] {
 		if r.ID == "" || !t.hasID {
-			t.isInFiles, isKnown = true, true
+			t.isInFiles, isKnown, agrees = true, true, agrees || !t.contradicts(r)
 		}
 	}
 	for _, t := range l.byDigest[repeatDigest(r.Trade)] {
@@ -162,8 +181,12 @@ func (l *liveMarket) compare(r row) {
 		}
 		away = time.Duration(r.Time - t.time).Abs()
 		if away < imports.ClockSlack {
-			t.isInFiles, isKnown, l.isShared = true, true, true
+			t.isInFiles, isKnown, agrees = true, true, agrees || !t.contradicts(r)
+			l.isShared = true
 		}
+	}
+	if isKnown && !agrees && r.series != inStore && l.differs == nil {
+		l.differs = new(r)
 	}
 	if isKnown || r.series == inStore {
 		return
@@ -175,9 +198,13 @@ func (l *liveMarket) compare(r row) {
 	}
 }
 
-// checkLive refuses new trades that may be the engine's, in a form that would count twice.
+// checkLive refuses new trades that may be the engine's, in a form that would count twice, or that contradicts the engine.
 func (j *job) checkLive(m *market) error {
 	l, margin := &m.live, time.Second
+	if j.endsOwn(m) && l.differs != nil && !j.merge {
+		return fmt.Errorf("%s is a trade that the engine's cluster %s has with another side or other accounts. Check the columns of both, "+
+			"or leave out the rows that the engine has. To let the engine's copies count, give --merge", j.placeOf(*l.differs), l.cluster)
+	}
 	if !j.endsOwn(m) || l.alone == (span{}) {
 		return nil
 	}

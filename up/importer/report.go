@@ -133,7 +133,7 @@ func (j *job) showSummary() {
 	}
 	if slices.ContainsFunc(j.marketsOfFiles(), j.endsOwn) {
 		j.print.Line("These are your own venue's trades, so your engine continues their markets.")
-	} else if j.engine == engine.ImportEngine && slices.ContainsFunc(j.markets, func(m *market) bool { return m.isOfNoDump }) {
+	} else if j.engine == engine.ImportEngine && !j.dryRun && slices.ContainsFunc(j.markets, func(m *market) bool { return m.isOfNoDump }) {
 		j.print.Line("These markets stay apart from your engine's. If the trades are your own venue's, give --own-venue.")
 	}
 	for _, e := range j.undone {
@@ -166,7 +166,7 @@ func (j *job) showResult() error {
 		return j.print.JSON(j.result())
 	}
 	if len(j.undo)+len(j.undone) > 0 {
-		j.print.Line("Took back %s trades. SQL keeps them in stored.trades.", output.Count(j.busted))
+		j.print.Line("Took back %s trades in this run. SQL keeps them in stored.trades.", output.Count(j.busted))
 	}
 	if j.shared > 0 {
 		j.print.Line("Kept %s trades that other imports have too.", output.Count(j.shared))

@@ -59,7 +59,7 @@ var roles = slices.Concat([]role{
 	quantity:     newRole("quantity", "quantity qty size sz shares execqty 数量 成交数量", `qty|quant|size|vol|amount|shares|units|^(q|v|filled|executed)$|量`),
 	date:         newRole("date", "date 日期", `date|day|日`),
 	instrument:   newRole("instrument", "instrument symbol ticker pair", `symbol|ticker|pair|instrument|^(s|sym|instid|isin|market|coin|asset|stock|(product|contract|security)(id)?|code|name)$|代码`),
-	id:           newRole("id", "id tradeid", `^(t|tx|exec|execution|fill|deal|.*trade|.*match)(id|no|number)$|^(i|uuid)$|成交编号`),
+	id:           newRole("id", "id tradeid", `^(t|tx|exec|execution|fill|deal|.*trade|.*match)(id|no|number)$|^(i|uuid)$|^tradeid|成交编号`),
 	side:         newRole("side", "takerside aggressorside", `side|aggressor|^direction$|^bs|bsflag|方向`),
 	makerSide:    newRole("maker-side", "makerside", ""),
 	buyerIsMaker: newRole("buyer-is-maker", "isbuyermaker buyerismaker buyermaker", `maker|^m$`),

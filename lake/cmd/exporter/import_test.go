@@ -134,6 +134,8 @@ func (r importRig) besideAnEngine() {
 		",2025-01-02 16:00,5,1,di,,\n,2025-01-02 16:00,5,1,cy,,\n"
 	r.fails("Check --time-zone", append(save(texts), "--time-zone", "-08:00")...)
 	r.fails("would count twice", append(save("x-3,2025-01-02 14:00,3,1,cy,,"), "--time-zone", "UTC")...)
+	check(r.T, os.WriteFile(own, []byte("id,time (UTC),price,qty,taker_side\nt-3,2025-01-02 14:00,3,1,sell"), 0o600))
+	r.fails("another side or other accounts", "import", "--dir", dir, "--instrument", "A", own)
 	for range 2 {
 		check(r.T, r.command("countinghouse", append(save(texts), "--time-zone", "UTC")...).Run())
 	}
