@@ -295,7 +295,9 @@ func (p *person) unfitShards(backup []exported, missing []*transaction) (unfit [
 				return p.owners[streamOf(r.Instrument)] == s && !s.streams[streamOf(r.Instrument)].has(&r)
 			})
 		}
-		if slices.ContainsFunc(missing, lacks) || p.damaged && p.journal().IsOpen() && s.guard(pin{p.journal().GetIdentity().Name(), !p.active().leased()}) != nil {
+		venue := p.journal().GetIdentity()
+		isCalledForeign := p.journal().IsOpen() || venue.GetAllNamed() && s.identity == nil
+		if slices.ContainsFunc(missing, lacks) || p.damaged && isCalledForeign && s.guard(pin{venue.Name(), !p.active().leased()}) != nil {
 			unfit = append(unfit, s)
 		}
 	}
