@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -70,7 +71,7 @@ type listingUse int
 const (
 	once      listingUse = iota
 	byCluster            // it joins trades by their cluster, so the imported ones need a copy under theirs
-	ambiguous            // it also reads instruments elsewhere, where the copy may not belong
+	ambiguous            // it may also find the copy where that does not belong
 )
 
 func (w *window) listingUseOf(ctx context.Context, query string) (listingUse, error) {
@@ -86,11 +87,14 @@ func (w *window) listingUseOf(ctx context.Context, query string) (listingUse, er
 	switch {
 	case !clashes && !hasMarked(plan, equated):
 		return once, err
-	case readingsOf(tokens, "instruments") > 1:
+	case readingsOf(tokens, "instruments") > 1, rereadsWithQuery(tokens), optionalJoin.MatchString(strings.Join(words, " ")):
 		return ambiguous, nil
 	}
 	return byCluster, nil
 }
+
+// optionalJoin matches the words of t.cluster = i.cluster beside an OR, by which a trade could find both the row and its copy.
+var optionalJoin = regexp.MustCompile(`\bor \w+ cluster \w+ cluster\b|\bcluster \w+ cluster or\b`)
 
 // readingsOf counts the places where a statement may read a table.
 func readingsOf(tokens []sqltext.Token, table string) (n int) {
@@ -103,8 +107,28 @@ func readingsOf(tokens []sqltext.Token, table string) (n int) {
 	return n
 }
 
-const ambiguousListing = "this statement reads instruments more than once, and joins it by cluster, but the imported trades of a continued market " +
-	"have another cluster than its listing: join by instrument alone, or write a statement for each"
+// rereadsWithQuery reports whether a statement may read one of its WITH queries twice.
+func rereadsWithQuery(tokens []sqltext.Token) bool {
+	const definedAndReadOnce = 2
+	beforeList := 0
+	for i := 1; i+1 < len(tokens); i++ {
+		name := tokens[i-1]
+		if name.Is(")") { // its columns are listed
+			name = tokens[beforeList]
+		}
+		isDefinition := tokens[i].Is("as") && has(tokens[i+1:i+2], "(", "materialized", "not")
+		if isDefinition && readingsOf(tokens, name.Name()) > definedAndReadOnce {
+			return true
+		}
+		if tokens[i].Is("(") {
+			beforeList = i - 1
+		}
+	}
+	return false
+}
+
+const ambiguousListing = "the imported trades of a continued market have another cluster than its listing, and this join by cluster could list it twice: " +
+	"join by instrument alone, or without OR, and read instruments and each WITH query only once"
 
 // of returns the query for instruments, given that for the rows of all clusters, and continuedMarkets.
 func (use listingUse) of(rows, markets string) string {

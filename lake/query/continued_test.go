@@ -39,6 +39,13 @@ func TestEveryJoinFindsOneInstrumentForAnImportedTrade(t *testing.T) {
 		"select count(*), (select count(*) from instruments) from trades join instruments using (instrument, cluster)": "refused: by instrument alone",
 		"select count(*), (select count(*) from instruments) from trades join instruments using (instrument)":          "2 1",
 	}
+	want["select count(*) from trades t, instruments i where i.cluster = t.cluster or t.cluster = 'history'"] = "refused: without OR"
+	want["select count(*) from trades t, instruments i where t.cluster = 'history' or i.cluster = t.cluster"] = "refused: without OR"
+	for _, with := range []string{"i as (from instruments)", "i (instrument, cluster) as materialized (select instrument, cluster from instruments)"} {
+		const joined = " from trades join i using (instrument, cluster)"
+		want["with "+with+" select count(i.cluster)"+joined] = "2"
+		want["with "+with+" select count(*), (select count(*) from i)"+joined] = "refused: by instrument alone"
+	}
 	for _, join := range []string{
 		"trades join instruments using (instrument)",
 		"trades join instruments using (instrument, cluster)",
