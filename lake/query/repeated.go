@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/countinghouse/countinghouse/lake/query/internal/prune"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/record/imports"
 	"github.com/countinghouse/countinghouse/storagenode/clusters"
@@ -78,7 +79,7 @@ func isUndone(d *definition, engine *cut, _ string) string {
 	}
 	key := engine.of.prefix + keyMacro
 	d.uses = append(d.uses, key)
-	return fmt.Sprintf("internal_bust_of(global_seq, %s()) <> 0", key)
+	return fmt.Sprintf("%s(global_seq, %s()) <> 0", prune.BustOf, key)
 }
 
 // pairs returns the query for some columns of the imported copy of each trade, with the global_seq of the engine's. If only one of

@@ -148,6 +148,9 @@ func (l *liveMarket) add(t tradefile.Trade, label string, accountTexts, accounts
 	labelled.ID = cmp.Or(label, t.ID)
 	if !slices.Contains(accounts, "") {
 		own.accounts = slices.Concat(accounts, accountTexts)
+		for i, cell := range own.accounts {
+			own.accounts[i] = strings.Clone(cell) // or it would keep its whole row
+		}
 	}
 	l.trades = append(l.trades, own)
 	for _, digest := range slices.Compact([]uint64{secondDigest(t), repeatDigest(t), repeatDigest(labelled)}) {
@@ -203,7 +206,7 @@ func (j *job) checkLive(m *market) error {
 	l, margin := &m.live, time.Second
 	if j.endsOwn(m) && l.differs != nil && !j.merge {
 		return fmt.Errorf("%s is a trade that the engine's cluster %s has with another side or other accounts. Check the columns of both, "+
-			"or leave out the rows that the engine has. To let the engine's copies count, give --merge", j.placeOf(*l.differs), l.cluster)
+			"or leave out the rows that the engine has. To store them all the same, give --merge", j.placeOf(*l.differs), l.cluster)
 	}
 	if !j.endsOwn(m) || l.alone == (span{}) {
 		return nil
