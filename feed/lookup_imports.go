@@ -175,8 +175,9 @@ func aliasIn(ctx context.Context, engine searchable, q *Question) (uint64, error
 		return 0, err
 	}
 	for _, e := range last.entries {
-		if _, text := partyOf(cmp.Or(e.found.Event.GetTrade(), e.found.Event.GetBust()), e.found.Role, Fills); text != "" {
-			return record.TextID(text), nil
+		account := partyOf(cmp.Or(e.found.Event.GetTrade(), e.found.Event.GetBust()), e.found.Role, Fills)
+		if account.text != "" {
+			return record.TextID(account.text), nil
 		}
 	}
 	var ofText uint64
@@ -187,28 +188,7 @@ func aliasIn(ctx context.Context, engine searchable, q *Question) (uint64, error
 	return ofText, err
 }
 
-// partyOf returns the id by which Fills or OrderEvents finds a side of a trade.
-func partyOf(t *feedpb.Trade, role feedpb.Found_Role, by Lookup) (number uint64, text string) {
-	switch isMaker := role == feedpb.Found_ROLE_MAKER; {
-	case by == Fills && isMaker:
-		return t.GetMakerAccount(), t.GetMakerAccountText()
-	case by == Fills:
-		return t.GetTakerAccount(), t.GetTakerAccountText()
-	case isMaker:
-		return t.GetMakerOrderId(), t.GetMakerOrderText()
-	}
-	return t.GetTakerOrderId(), t.GetTakerOrderText()
-}
-
-// wouldFind reports whether a question finds an engine's copy of a trade that it has found among the imports.
-func (q *Question) wouldFind(t *feedpb.Trade) bool {
-	return q.Lookup == Trades || slices.ContainsFunc([]feedpb.Found_Role{feedpb.Found_ROLE_MAKER, feedpb.Found_ROLE_TAKER}, func(role feedpb.Found_Role) bool {
-		number, text := partyOf(t, role, q.Lookup)
-		return q.names(number, text) || number != 0 && number == q.alias
-	})
-}
-
-// markRepeated leaves out the trades that the question finds in an engine too.
+// markRepeated leaves out the imported trades for which an engine's copy answers the question.
 func (s *share) markRepeated(ctx context.Context, permit Permit, q *Question) error {
 	if s.leftOut() == len(s.entries) {
 		return nil
@@ -248,7 +228,7 @@ func markTradesOf(ctx context.Context, history, engine searchable, q *Question, 
 			if err == nil && own == nil {
 				own, err = copyBySecond(ctx, history, engine, e)
 			}
-			entries[i].isLeftOut = own != nil && (own.Bust != nil || q.wouldFind(own.Event.GetTrade()))
+			entries[i].isLeftOut = own != nil && q.isAnsweredBy(own, entries[i].found)
 			return err
 		})
 	}

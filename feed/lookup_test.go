@@ -163,7 +163,7 @@ func tradesOf(t *testing.T, list string) *traded {
 
 func (c *traded) sheet(_ context.Context, _ Viewer, q *Question, before rank) (*sheet, error) {
 	for _, e := range slices.Backward(c.trades) {
-		f := &feedpb.Found{Event: e}
+		f := &feedpb.Found{Event: e, Role: feedpb.Found_ROLE_MAKER}
 		hasID := q.ID == 0 || q.ID == e.GetTrade().TradeId
 		isSought := q.Lookup == Fills || hasID && q.Instrument == e.Instrument
 		if isSought && rankOf(f) < before && q.covers(e.Time) {

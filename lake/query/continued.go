@@ -88,6 +88,23 @@ func (d *definition) withLabels(columns []Column, cuts []*cut, values map[string
 	}
 }
 
+// aliasMacro(stored number, id) says whether an imported account is that id in the other form that an engine gives it.
+const aliasMacro = "internal_is_alias"
+
+// alias defines aliasMacro.
+func (c *cut) alias(cuts []*cut) *definition {
+	d, conditions := new(definition), []string{"false"}
+	for _, e := range enginesAmong(cuts) {
+		if e.ids.HasLabels("account") {
+			key := e.of.prefix + keyMacro
+			d.uses = append(d.uses, key)
+			conditions = append(conditions, fmt.Sprintf("stored IN (text_id(%s(id, true, %s())), text_id(%[1]s(id, false, %[2]s())))", accountFunction, key))
+		}
+	}
+	d.text, d.form = createMacro+c.of.prefix+aliasMacro+"(stored, id) AS ("+strings.Join(conditions, " OR ")+")", c.form
+	return d
+}
+
 // accountFunction(number or text, wants the text, key of a window) returns that form of an account, if the cluster gives it only
 // one. Otherwise a text stays its own id, and a number has no text.
 const accountFunction = "internal_account_form"

@@ -3,7 +3,9 @@
 package query
 
 import (
+	"fmt"
 	"testing"
+	"time"
 
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/record/imports"
@@ -67,17 +69,60 @@ func TestEveryJoinFindsOneInstrumentForAnImportedTrade(t *testing.T) {
 	want.check(t, "a continued market", both)
 }
 
-func TestAnImportedFeeCountsOnlyForItsOwnAccountAndAStandingTrade(t *testing.T) {
+// movedVenue returns a history and its engine, whose clocks stand at noon of 2 January 2025.
+func movedVenue(t *testing.T) (history, spot *store) {
+	history, spot = openStore(t, "history"), openStore(t, "spot")
+	must(history.engine.List(t.Context(), &pb.ListRequest{Listings: []*pb.Listing{{Instrument: "A", Fields: imports.OwnVenue()}}}))
+	history.now = time.Date(2025, 1, 2, 12, 0, 0, 0, time.UTC).UnixNano()
+	spot.now = history.now
+	return history, spot
+}
+
+const sharedTrade = "trade 'price': '5', 'quantity': '1', 'takerSide': 'SIDE_BUY', 'tradeId': "
+
+func TestAnEnginesBustUndoesImportedSidesOnItsOwnDay(t *testing.T) {
 	long.Scenario(t)
 	t.Parallel()
-	history, spot := openStore(t, "history"), openStore(t, "spot")
-	must(history.engine.List(t.Context(), &pb.ListRequest{Listings: []*pb.Listing{{Instrument: "A", Fields: imports.OwnVenue()}}}))
-	const trade = "trade 'price': '5', 'quantity': '1', 'takerSide': 'SIDE_BUY', 'tradeId': "
-	history.send(trade+"1, 'takerAccount': 7, 'takerFee': '1'", trade+"2, 'takerAccount': 7, 'takerFee': '2'", trade+"3, 'takerAccount': 70, 'takerFee': '4'")
-	spot.send(trade+"1, 'takerAccount': 7", trade+"2, 'takerAccount': 7", trade+"3, 'takerAccount': 7", "bust 'tradeId': 2, 'price': '5', 'quantity': '1'")
+	history, spot := movedVenue(t)
+	const imported = ", 'takerAccount': 7, 'takerFee': '2', 'makerAccount': 8, 'makerOrderId': 80, 'makerFee': '1'"
+	history.send(sharedTrade+"1"+imported, sharedTrade+"2"+imported, sharedTrade+"3"+imported)
+	spot.send(sharedTrade+"1, 'takerAccount': 7", sharedTrade+"2, 'takerAccount': 7", sharedTrade+"3, 'takerAccount': 7, 'takerFee': '4'")
+	spot.now += (24 * time.Hour).Nanoseconds()
+	spot.send("bust 'tradeId': 2, 'price': '5', 'quantity': '1'", "bust 'tradeId': 3, 'price': '5', 'quantity': '1'")
+	both, _ := commonView(t, history.entry, spot.entry)
+	const days = "select day(day), sum(fees)::int, sum(busted_trades) from statement(%d) group by 1 order by 1"
+	replies{
+		fmt.Sprintf(days, 7): "2 8 0; 3 -6 2",
+		fmt.Sprintf(days, 8): "2 3 0; 3 -2 2",
+		"select account, count(*), sum(fee)::int from fills group by 1 order by 1":                           "7 1 2; 8 1 1",
+		"select event, day(time), sum(fee)::int from audit_trail where account = 8 group by 1, 2 order by 2": "trade 2 3; bust 3 -2",
+		"select event from order_life(80)": "trade; trade; bust; trade; bust",
+	}.check(t, "a continued market", both)
+}
+
+func TestAnImportedSideCountsOnlyWhereTheEngineHasNoOtherAccount(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	history, spot := movedVenue(t)
+	for id, copies := range []struct{ imported, own string }{
+		{"'takerAccount': 7, 'takerFee': '1'", "'takerAccount': 7"},
+		{"'takerAccountText': 'al', 'takerFee': '2'", "'takerAccount': 7, 'takerAccountText': 'al'"},
+		{"'makerAccountText': 'al', 'makerFee': '4', 'takerAccount': 9", "'takerAccount': 7"}, // the file has the roles the other way round
+		{"'takerAccount': 70, 'takerFee': '8', 'takerOrderId': 1", "'takerAccount': 7"},
+		{"'takerAccountText': 'bo', 'takerFee': '16', 'takerOrderId': 2", "'takerAccount': 7, 'takerAccountText': 'al'"},
+		{"'takerAccountText': 'bo', 'takerFee': '32', 'takerOrderId': 3", "'takerAccount': 7"},
+		{"'takerAccount': 7, 'takerFee': '64', 'takerOrderId': 4", "'takerAccountText': 'cy'"},
+	} {
+		history.send(fmt.Sprint(sharedTrade, id+1, ", ", copies.imported))
+		spot.send(fmt.Sprint(sharedTrade, id+1, ", ", copies.own))
+	}
 	both, _ := commonView(t, history.entry, spot.entry)
 	replies{
-		"select sum(fees)::int from statement(7)":                     "1",
-		"select count(*), sum(fee)::int from fills where account = 7": "2 1",
+		"select count(*), sum(fee)::int, count(order_id) from fills where account = '7'": "6 7 0",
+		"select count(*), count(fee), count(order_id) from fills where account = 'cy'":   "1 0 0",
+		"select sum(fees)::int from statement('al')":                                     "7",
+		"select trade_id, liquidity from fills where account = '9'":                      "3 maker",
+		"select sum(fees)::int from statement(7)":                                        "7",
+		"select count(*) from (from statement(70) union all from statement('bo'))":       "0",
 	}.check(t, "a continued market", both)
 }

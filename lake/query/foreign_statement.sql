@@ -35,8 +35,9 @@ WITH named AS MATERIALIZED ( -- a text means the number with which it was first 
   {{if .Assets}}SELECT asset AS other_asset, internal_day_rank(min(time)) AS held_on FROM entries GROUP BY asset{{else}}SELECT '' AS other_asset, NULL::DATE AS held_on{{end}}
 ), sides AS (
   SELECT s.* REPLACE (coalesce(fee_asset, {{.Currency}}) AS fee_asset), internal_day_rank(s.time) AS traded_on, coalesce(d.global_seq, 0) AS since
-  FROM (SELECT *, 1 AS sign FROM {{if .Continues}}internal_paying_sides{{else}}internal_trade_sides{{end}}() UNION ALL SELECT *, -1 FROM internal_bust_sides()) s
-  ASOF LEFT JOIN delistings d ON s.instrument = d.instrument AND s.global_seq >= d.global_seq WHERE account = {{$account}} AND account <> 0
+  FROM {{if .Continues}}internal_paying_sides(){{else}}(SELECT *, 1 AS sign FROM internal_trade_sides() UNION ALL SELECT *, -1 FROM internal_bust_sides()){{end}} s
+  ASOF LEFT JOIN delistings d ON s.instrument = d.instrument AND s.global_seq >= d.global_seq
+  WHERE (account = {{$account}}{{if .Continues}} OR internal_is_alias(account, CAST(id AS VARCHAR)){{end}}) AND account <> 0
 ), judged AS (
   -- A trade of a pair exchanges assets, or changes a position. An entry in the other asset shows the first, and an update of
   -- the pair the second. The earlier of them decides.

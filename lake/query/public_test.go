@@ -27,6 +27,7 @@ type store struct {
 	t        *testing.T
 	engine   pb.SidecarServer
 	sequence uint64
+	now      int64 // the time of what it sends; 0 for the present
 	entry    clusters.Cluster
 	shards   *client.Client
 	lake     *warehouse.Lake
@@ -54,7 +55,7 @@ func (s *store) send(events ...string) {
 		event := new(pb.Event)
 		must(0, protojson.Unmarshal(fmt.Appendf(nil, `{%s"%s": {%s}}`, instrument, kind, body), event))
 		s.sequence++
-		request.Transactions = append(request.Transactions, &pb.Transaction{Sequence: s.sequence, Events: []*pb.Event{event}})
+		request.Transactions = append(request.Transactions, &pb.Transaction{Sequence: s.sequence, Time: s.now, Events: []*pb.Event{event}})
 	}
 	must(s.engine.Publish(s.t.Context(), request))
 }

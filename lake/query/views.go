@@ -31,8 +31,14 @@ func (w *window) finder(cuts ...*cut) finder {
 	return func(name string) *definition {
 		for _, c := range cuts {
 			macro, isOwn := strings.CutPrefix(name, c.of.prefix)
-			if isOwn && c.mayRepeat() && sideTests[macro] != nil {
+			switch {
+			case !isOwn || !c.mayRepeat():
+			case sideTests[macro] != nil:
 				return c.repeated(macro, cuts)
+			case macro == undoneMacro:
+				return c.undone(cuts)
+			case macro == aliasMacro:
+				return c.alias(cuts)
 			}
 			if d := w.definitionIn(c, name); d != nil {
 				return d

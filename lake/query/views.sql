@@ -198,7 +198,8 @@ SELECT account, asset, internal_asset_amount(units, decimals) AS balance
 FROM last JOIN internal_assets() USING (asset) WHERE units <> 0 ORDER BY account, asset
 {{- end}};
 
-{{- /* Both sides of each row of trades or busts, with the stored ids. */}}
+{{- /* Both sides of each row of trades or busts, with the stored ids. Of a trade that an engine has too, an import has only the sides
+without an account there, and the engine's bust undoes them. With the .View "payments", it also has the sides whose fee only it states. */}}
 {{- define "sides"}}
 {{- range $i, $role := .Roles}}{{if $i}}
 UNION ALL{{end}}
@@ -206,14 +207,23 @@ SELECT time, global_seq, instrument, trade_id, price, volume, {{$.Quantity}} AS 
        internal_side({{eq $role "taker"}}, taker_side) AS side, {{$.Fee $role}} AS fee, {{$.FeeAsset $role}} AS fee_asset,
        concat_ws(' ', if(taker_side = 'none', NULL, '{{$role}}'), {{$role}}_position_effect) AS detail
 {{- if $.Foreign}}, trade_text, {{$role}}_order_text AS order_text, {{$role}}_account_text AS account_text, fields, price_ticks IS NULL AS is_stated{{else}}, fee_asset AS asset{{end}}
-FROM {{if eq $.View "busts"}}{{template "busted trades" $}}{{else}}temp.main.stored_trades{{if $.Continues}} WHERE (NOT internal_is_repeated(global_seq, of_role := '{{$role}}')
-{{- if eq $.View "payments"}} OR {{$.Fee $role}} IS NOT NULL AND NOT internal_is_charged(global_seq, of_role := '{{$role}}'))
-  AND NOT internal_is_undone(global_seq, of_role := '{{$role}}'){{else}}){{end}}{{end}}{{end}}
+{{- if eq $.View "payments"}}, {{eq $role "taker"}} AS is_taker{{end}}
+{{if not $.Continues}}FROM {{if eq $.View "trades"}}temp.main.stored_trades{{else}}{{template "busted trades" $}}{{end}}
+{{- else if eq $.View "trades"}}FROM temp.main.stored_trades WHERE NOT internal_is_repeated(global_seq, of_role := '{{$role}}')
+{{- else if eq $.View "payments"}}FROM temp.main.stored_trades WHERE NOT internal_is_repeated(global_seq, of_role := '{{$role}}')
+  OR {{$.Fee $role}} IS NOT NULL AND NOT internal_is_charged(global_seq, of_role := '{{$role}}')
+{{- else if eq $.View "own busts"}}FROM {{template "busted trades" $}}
+{{- else}}FROM (FROM {{template "busted trades" $}} UNION ALL BY NAME
+  SELECT t.* REPLACE (undone_at AS time) FROM temp.main.stored_trades t JOIN internal_undone() USING (global_seq) WHERE NOT has_{{$role}})
+{{- end}}
 {{- end}}{{end}}
 {{- if .Continues}}
 CREATE OR REPLACE TEMP MACRO internal_imported() AS TABLE SELECT trade_id AS stored_id, {{template "columns of a trade" .For "trades"}} FROM {{template "unbusted trades" .}};
--- The sides that count in a statement: also those of an engine's trade, if only the file has their fee.
-CREATE OR REPLACE TEMP MACRO internal_paying_sides() AS TABLE {{template "sides" .For "payments"}};
+-- The sides that count in a statement, and with the sign -1 their busts. A bust that the engine's statement counts has no global_seq.
+CREATE OR REPLACE TEMP MACRO internal_paying_sides() AS TABLE
+SELECT s.* EXCLUDE (is_taker) REPLACE (if(sign = -1, undone_at, time) AS time, if(sign = -1 AND if(is_taker, has_taker, has_maker), NULL, s.global_seq) AS global_seq), coalesce(sign, 1) AS sign
+FROM ({{template "sides" .For "payments"}}) s LEFT JOIN (SELECT *, unnest([1, -1]) AS sign FROM internal_undone()) u ON u.global_seq = s.global_seq
+UNION ALL SELECT *, -1 FROM ({{template "sides" .For "own busts"}});
 {{- end}}
 CREATE OR REPLACE TEMP MACRO internal_trade_sides() AS TABLE {{template "sides" .For "trades"}};
 CREATE OR REPLACE TEMP MACRO internal_bust_sides() AS TABLE {{template "sides" .For "busts"}};
@@ -256,4 +266,4 @@ WITH events AS NOT MATERIALIZED (
 SELECT time, instrument, internal_event(event) AS event, {{.ID "" "account"}}, side, price, {{.InLots "volume" "quantity"}} AS volume,
        {{.InLots "left_volume" "remaining_quantity"}} AS remaining, fee, fee_asset, reason, global_seq, {{.ID "" "order_id"}}, quantity,
        {{if not .Foreign}}internal_own_quantity(left_volume, instrument) AS {{else if not .AsSent}}internal_quantity(left_volume, internal_lot(instrument)) AS {{end}}remaining_quantity, {{template "fields" .}}
-FROM lived ORDER BY order_id, instrument, global_seq;
+FROM lived ORDER BY order_id, instrument, global_seq{{if .Continues}}, lived.event = 'bust'{{end}};

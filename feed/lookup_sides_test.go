@@ -1,0 +1,47 @@
+package feed
+
+import (
+	"testing"
+
+	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/record"
+)
+
+func TestAnImportedSideIsFoundOnlyWhereTheEngineHasNoOther(t *testing.T) {
+	const buy = feedpb.Side_SIDE_BUY
+	byAccount, byOrder := Question{Lookup: Fills, ID: 1}, Question{Lookup: OrderEvents, ID: 10}
+	for name, c := range map[string]struct {
+		q             Question
+		imported, own *feedpb.Trade // the question finds the imported maker
+		isFound       bool
+	}{
+		"the engine has no account":  {byAccount, &feedpb.Trade{MakerAccount: 1}, &feedpb.Trade{TakerAccount: 2}, true},
+		"it has another account":     {byAccount, &feedpb.Trade{MakerAccount: 1}, &feedpb.Trade{MakerAccount: 2}, false},
+		"it has the other role":      {byAccount, &feedpb.Trade{MakerAccount: 1}, &feedpb.Trade{TakerAccount: 1}, false},
+		"it has the other's role":    {byAccount, &feedpb.Trade{MakerAccount: 1, TakerAccount: 2}, &feedpb.Trade{MakerAccount: 2}, true},
+		"it has half a self-trade":   {byAccount, &feedpb.Trade{MakerAccount: 1, TakerAccount: 1}, &feedpb.Trade{TakerAccount: 1}, true},
+		"its taker is another buyer": {byAccount, &feedpb.Trade{MakerAccount: 1, NoTaker: true}, &feedpb.Trade{TakerAccount: 2, TakerSide: buy}, false},
+		"it has no order":            {byOrder, &feedpb.Trade{MakerAccount: 1, MakerOrderId: 10}, &feedpb.Trade{MakerAccount: 1}, true},
+		"it has another order":       {byOrder, &feedpb.Trade{MakerOrderId: 10}, &feedpb.Trade{MakerOrderId: 20}, false},
+		"the order is another's":     {byOrder, &feedpb.Trade{MakerAccount: 1, MakerOrderId: 10}, &feedpb.Trade{MakerAccount: 2}, false},
+		"a number may mean the text": {
+			byOrder, &feedpb.Trade{MakerAccount: record.TextID("al"), MakerAccountText: "al", MakerOrderId: 10}, &feedpb.Trade{MakerAccount: 2}, true,
+		},
+		"the number has another text": {
+			byOrder, &feedpb.Trade{MakerAccount: record.TextID("al"), MakerAccountText: "al", MakerOrderId: 10}, &feedpb.Trade{MakerAccount: 2, MakerAccountText: "bo"}, false,
+		},
+	} {
+		copyOf := func(trade *feedpb.Trade) origin {
+			trade.TradeId = 1
+			return &traded{trades: []*feedpb.Event{{GlobalSeq: 1, Time: 17e17, Instrument: "A", Body: &feedpb.Event_Trade{Trade: trade}}}}
+		}
+		history, engine := copyOf(c.imported).(searchable), copyOf(c.own).(searchable)
+		found, err := history.sheet(t.Context(), Viewer{All: true}, &Question{Lookup: Fills}, newest)
+		if err == nil {
+			err = markTradesOf(t.Context(), history, engine, &c.q, found.entries)
+		}
+		if err != nil || found.entries[0].isLeftOut == c.isFound {
+			t.Errorf("%s: it should be found: %t; %v", name, c.isFound, err)
+		}
+	}
+}
