@@ -188,7 +188,7 @@ func aliasIn(ctx context.Context, engine searchable, q *Question) (uint64, error
 	return ofText, err
 }
 
-// markRepeated leaves out the imported trades for which an engine's copy answers the question.
+// markRepeated leaves out the imported trades for which an engine's copy answers the question. The others get that copy's bust.
 func (s *share) markRepeated(ctx context.Context, permit Permit, q *Question) error {
 	if s.leftOut() == len(s.entries) {
 		return nil
@@ -228,7 +228,9 @@ func markTradesOf(ctx context.Context, history, engine searchable, q *Question, 
 			if err == nil && own == nil {
 				own, err = copyBySecond(ctx, history, engine, e)
 			}
-			entries[i].isLeftOut = own != nil && q.isAnsweredBy(own, entries[i].found)
+			if own != nil {
+				entries[i].isLeftOut, entries[i].found.Bust = q.isAnsweredBy(own, entries[i].found), own.Bust
+			}
 			return err
 		})
 	}

@@ -68,7 +68,7 @@ func (q *Question) areFlipped(own, imported *feedpb.Trade) bool {
 
 // isAnsweredBy reports whether an engine's copy of a trade takes the place of what the question has found among the imports.
 func (q *Question) isAnsweredBy(ownCopy, found *feedpb.Found) bool {
-	if q.Lookup == Trades || ownCopy.Bust != nil {
+	if q.Lookup == Trades {
 		return true
 	}
 	own, imported, role := ownCopy.Event.GetTrade(), found.Event.GetTrade(), found.Role

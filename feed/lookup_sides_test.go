@@ -1,6 +1,7 @@
 package feed
 
 import (
+	"context"
 	"testing"
 
 	"github.com/countinghouse/countinghouse/feedpb"
@@ -43,5 +44,28 @@ func TestAnImportedSideIsFoundOnlyWhereTheEngineHasNoOther(t *testing.T) {
 		if err != nil || found.entries[0].isLeftOut == c.isFound {
 			t.Errorf("%s: it should be found: %t; %v", name, c.isFound, err)
 		}
+	}
+}
+
+// busted is a cluster whose trades were all undone.
+type busted struct{ *traded }
+
+func (c busted) sheet(ctx context.Context, v Viewer, q *Question, before rank) (*sheet, error) {
+	found, err := c.traded.sheet(ctx, v, q, before)
+	for i := range found.entries {
+		found.entries[i].found.Bust = &feedpb.Event{GlobalSeq: 9}
+	}
+	return found, err
+}
+
+func TestAnImportedSideHasTheBustOfTheEnginesCopy(t *testing.T) {
+	history, engine, q := tradesOf(t, "A,1,5,1"), tradesOf(t, "A,1,5,1"), &Question{Lookup: Fills, ID: 1}
+	engine.trades[0].GetTrade().MakerAccount = 0
+	found, err := history.sheet(t.Context(), Viewer{All: true}, q, newest)
+	if err == nil {
+		err = markTradesOf(t.Context(), history, busted{engine}, q, found.entries)
+	}
+	if e := found.entries[0]; err != nil || e.isLeftOut || e.found.Bust.GetGlobalSeq() != 9 {
+		t.Errorf("%+v, %v", e, err)
 	}
 }

@@ -44,6 +44,7 @@ type cluster struct {
 	unlisted   bool
 
 	checkpoints checkpoints
+	beside      atomic.Pointer[shapedScript] // see scriptBeside
 
 	lakeIsDamaged, liveIsDamaged atomic.Bool // since the last refresh; see forgetDamaged
 

@@ -152,8 +152,11 @@ func (w *window) union(ctx context.Context, r relation, cuts []*cut, use listing
 			continue
 		}
 		values, from := c.commonValues(r, own), r.in(c)
-		if isOfTrades(name) && c.mayRepeat() {
-			d.withLabels(columns, cuts, values)
+		if c.mayRepeat() && !strings.HasPrefix(name, storedPrefix) {
+			d.withLabels(columns, own, cuts, values)
+		}
+		if c.mayRepeat() && strings.HasSuffix(name, "statement") {
+			values[currencyColumn] = c.shapeBeside(cuts).NamedCurrency()
 		}
 		if isOfTrades(name) && c.mayRepeat() && markets != "" {
 			inTermsOfEngine(columns, values)
@@ -163,13 +166,7 @@ func (w *window) union(ctx context.Context, r relation, cuts []*cut, use listing
 		if joinsBars {
 			selected += ", " + nameList(barParts)
 		}
-		rows := selected + " FROM " + from
-		if isOfTrades(name) && !c.isOfImports() {
-			if rows, err = w.withImportedParties(ctx, d, columns, rows, c); err != nil {
-				return nil, err
-			}
-		}
-		branches = append(branches, rows)
+		branches = append(branches, selected+" FROM "+from)
 		d.uses = append(d.uses, c.of.prefix+r.name)
 	}
 	switch {

@@ -5,7 +5,6 @@ package query
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strconv"
@@ -73,17 +72,17 @@ func inTermsOfEngine(columns []Column, values map[string]string) {
 }
 
 // withLabels sets the values of imported accounts. A file has only the number or only the text, and an engine may give both.
-func (d *definition) withLabels(columns []Column, cuts []*cut, values map[string]string) {
+func (d *definition) withLabels(columns, own []Column, cuts []*cut, values map[string]string) {
 	for _, e := range enginesAmong(cuts) {
 		for _, id := range []string{"account", "maker_account", "taker_account"} {
 			at := indexOf(columns, id)
-			if at < 0 || !e.ids.HasLabels(id) {
+			if indexOf(own, id) < 0 || !e.ids.HasLabels(id) {
 				continue
 			}
-			own, key := "CAST("+id+" AS VARCHAR)", e.of.prefix+keyMacro
+			given, key := "CAST("+id+" AS VARCHAR)", e.of.prefix+keyMacro
 			d.uses = append(d.uses, key)
 			values[id] = fmt.Sprintf("CAST(%s(CAST(%s AS VARCHAR), false, %s()) AS %s)", accountFunction, cmp.Or(values[id], id), key, columns[at].Type)
-			values[textColumn(id)] = fmt.Sprintf("coalesce(%s(%s, true, %s()), %s)", accountFunction, own, key, cmp.Or(values[textColumn(id)], "NULL"))
+			values[textColumn(id)] = fmt.Sprintf("coalesce(%s(%s, true, %s()), %s)", accountFunction, given, key, cmp.Or(values[textColumn(id)], "NULL"))
 		}
 	}
 }
@@ -150,27 +149,6 @@ func (all *labels) formOf(account string, wantsText bool, through uint64) string
 		return strconv.FormatInt(found[0].number, 10)
 	}
 	return account
-}
-
-// withImportedParties returns an engine's rows of trades or fills; see definition.completed.
-func (w *window) withImportedParties(ctx context.Context, d *definition, columns []Column, rows string, engine *cut) (string, error) {
-	i := slices.IndexFunc(w.seen, func(c *cut) bool { return c.mayRepeat() && c.mayContinue() })
-	if i < 0 {
-		return rows, nil
-	}
-	o, overlaps := overlapOf(w.seen[i], engine)
-	if !overlaps {
-		return rows, nil
-	}
-	trades := relations()["trades"]
-	common, err := w.commonColumns(ctx, trades)
-	if err != nil {
-		return "", err
-	}
-	own, err := w.columnsIn(ctx, trades, o.history)
-	values := o.history.commonValues(trades, own)
-	d.withLabels(common, w.seen, values)
-	return d.completed(o, columns, rows, selectAs(common, own, values)), err
 }
 
 // barSteps has the column that names a bar, by the view.

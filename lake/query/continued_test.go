@@ -96,7 +96,11 @@ func TestAnEnginesBustUndoesImportedSidesOnItsOwnDay(t *testing.T) {
 		fmt.Sprintf(days, 8): "2 3 0; 3 -2 2",
 		"select account, count(*), sum(fee)::int from fills group by 1 order by 1":                           "7 1 2; 8 1 1",
 		"select event, day(time), sum(fee)::int from audit_trail where account = 8 group by 1, 2 order by 2": "trade 2 3; bust 3 -2",
-		"select event from order_life(80)": "trade; trade; bust; trade; bust",
+		"select event from order_life(80)":                                        "trade; trade; trade; bust; bust",
+		"select count(*), sum(maker_fee)::int from busts where maker_account = 8": "2 2",
+		"select order_id, cluster from find_order(1)":                             "80 spot",
+		"select sum(fees)::int from statement(8) where cluster = 'spot'":          "1",
+		"select count(*) from fills where cluster = 'history'":                    "0",
 	}.check(t, "a continued market", both)
 }
 
@@ -124,5 +128,24 @@ func TestAnImportedSideCountsOnlyWhereTheEngineHasNoOtherAccount(t *testing.T) {
 		"select trade_id, liquidity from fills where account = '9'":                      "3 maker",
 		"select sum(fees)::int from statement(7)":                                        "7",
 		"select count(*) from (from statement(70) union all from statement('bo'))":       "0",
+	}.check(t, "a continued market", both)
+}
+
+func TestEveryViewHasWhatOnlyTheFileStates(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	history, spot := movedVenue(t)
+	const fee = ", 'takerFee': '0.5', 'takerFeeAsset': 'SOL'"
+	history.send(sharedTrade+"1, 'takerAccountText': 'al'"+fee, sharedTrade+"2, 'takerOrderId': 20"+fee,
+		sharedTrade+"3, 'takerAccountText': 'al', 'takerOrderText': 'o-3', 'makerAccountText': 'bo'"+fee+"}, 'fields': {'desk': 'x'")
+	spot.send(sharedTrade+"2, 'takerAccount': 7, 'takerAccountText': 'al'", "trade 'price': '5', 'quantity': '1', 'tradeId': 3")
+	both, _ := commonView(t, history.entry, spot.entry)
+	replies{
+		"select count(*), sum(fee)::float from fills where account = 'al' and side = 'buy'":               "3 1.5",
+		"select count(*), sum(fee)::float from audit_trail where account = 'al'":                          "3 1.5",
+		"select cluster, fees::float from statement(7, 'SOL') order by 1":                                 "history 0.5; spot 1",
+		"select cluster, account, fee::float from (from order_life(20) union all from order_life('o-3'))": "spot 7 0.5; spot 7 0.5",
+		"select cluster, fields->>'desk' from trades where maker_account = 'bo'":                          "spot x",
+		"select cluster from statement('bo')":                                                             "spot",
 	}.check(t, "a continued market", both)
 }

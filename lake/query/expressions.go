@@ -16,6 +16,21 @@ func (shape) Sides() []string { return []string{"long", "short"} }
 // Roles returns the sides of a trade, as the names of columns begin.
 func (shape) Roles() []string { return []string{"maker", "taker"} }
 
+func (shape) OtherRole(role string) string {
+	return map[string]string{"maker": "taker", "taker": "maker"}[role]
+}
+
+// LentColumns are what an imported side may lend to an engine's copy, without the role.
+func (shape) LentColumns() []string {
+	return []string{"id", "order_id", "order_text", "fee", "fee_asset"}
+}
+
+// WithoutBorrowing is for the views that need nothing of a trade's sides.
+func (s shape) WithoutBorrowing() shape {
+	s.Borrows = false
+	return s
+}
+
 // NamedCurrency returns the currency as a text, which is null unless somebody has named one.
 func (s shape) NamedCurrency() string {
 	if s.Currency == quote("") || s.Currency == quote(record.NoCurrency) {

@@ -4,7 +4,7 @@ Invariant: a day's row depends only on what was stated until its end. */}}
 {{- define "statement"}}
 {{- $asset := .Currency}}{{$isCurrency := "true"}}
 {{- if eq .View "asset_statement"}}{{$asset = print "coalesce(asset_name, " .Currency ")"}}{{$isCurrency = print $asset " = " .Currency}}{{end}}
-{{- $account := "coalesce(id_number(id), (FROM named))" -}}
+{{- $account := "coalesce(id_number(id), (FROM named))"}}{{if .Borrows}}{{$account = "coalesce(id_number(id), (FROM named), text_id(CAST(id AS VARCHAR)))"}}{{end -}}
 WITH named AS MATERIALIZED ( -- a text means the number with which it was first stated
   SELECT CAST(arg_min(account, global_seq) AS UBIGINT) FROM internal_named_accounts() WHERE id_number(id) IS NULL AND account_text = CAST(id AS VARCHAR)
 ), opened AS (
@@ -35,7 +35,7 @@ WITH named AS MATERIALIZED ( -- a text means the number with which it was first 
   {{if .Assets}}SELECT asset AS other_asset, internal_day_rank(min(time)) AS held_on FROM entries GROUP BY asset{{else}}SELECT '' AS other_asset, NULL::DATE AS held_on{{end}}
 ), sides AS (
   SELECT s.* REPLACE (coalesce(fee_asset, {{.Currency}}) AS fee_asset), internal_day_rank(s.time) AS traded_on, coalesce(d.global_seq, 0) AS since
-  FROM {{if .Continues}}internal_paying_sides(){{else}}(SELECT *, 1 AS sign FROM internal_trade_sides() UNION ALL SELECT *, -1 FROM internal_bust_sides()){{end}} s
+  FROM internal_signed_sides() s
   ASOF LEFT JOIN delistings d ON s.instrument = d.instrument AND s.global_seq >= d.global_seq
   WHERE (account = {{$account}}{{if .Continues}} OR internal_is_alias(account, CAST(id AS VARCHAR)){{end}}) AND account <> 0
 ), judged AS (

@@ -28,8 +28,9 @@ func (k comparisonCheck) byLabel(ctx context.Context, c comparison, text string)
 		return err
 	}
 	found = slices.DeleteFunc(found, func(l label) bool { return l.text != text })
-	isText, ids := k.shownForms(accountID).has(asText), k.seen[0].ids
-	isOneID := len(found) == 1 && len(k.seen) == 1 && (ids.isLinked[accountID] || !ids.forms[accountID].has(asText))
+	isText := k.shownForms(accountID).has(asText)
+	own := slices.DeleteFunc(slices.Clone(k.seen), (*cut).mayRepeat) // history shows the engine's numbers; see withLabels
+	isOneID := len(found) == 1 && len(own) == 1 && (own[0].ids.isLinked[accountID] || !own[0].ids.forms[accountID].has(asText))
 	switch {
 	case len(found) == 0 && isText:
 		return nil

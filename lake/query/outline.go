@@ -12,7 +12,6 @@ import (
 	bindings "github.com/duckdb/duckdb-go-bindings"
 
 	"github.com/countinghouse/countinghouse/lake/query/internal/prune"
-	"github.com/countinghouse/countinghouse/storagenode/clusters"
 )
 
 // outline is a second connection of a window. Its relations have the right columns, but standIn for their rows, so its
@@ -163,15 +162,11 @@ func (w *window) needed(ctx context.Context, all []*cluster, query string, args 
 		return nil, err
 	}
 	all = unskipped(ctx, all)
-	isHistory := func(cl *cluster) bool { return cl.entry.Name == clusters.ImportsName }
-	hasHistory := slices.ContainsFunc(all, isHistory)
 	return slices.DeleteFunc(slices.Clone(all), func(cl *cluster) bool {
 		for name, c := range conditions {
 			allows := func(cl *cluster) bool { return !c.Excludes(clusterRows(cl.entry.Name)) }
-			allowsEngine := func(cl *cluster) bool { return !cl.entry.IsForImports() && allows(cl) }
-			mayContinueBars := hasHistory && isOfBars(name) && slices.ContainsFunc(all, allowsEngine)
-			decidesContinuation := isHistory(cl) || !cl.entry.IsForImports() // a market that two engines have stays apart
-			if allows(cl) || mayContinueBars && decidesContinuation {
+			isAffected := func(other *cluster) bool { return allows(other) && cl.mayAffect(other, name, all) }
+			if allows(cl) || slices.ContainsFunc(all, isAffected) {
 				return false
 			}
 		}

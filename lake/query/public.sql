@@ -1,7 +1,9 @@
 -- The tables of the schema public. They have what was sent under its own names, and null for what was not.
 
 {{- define "unbusted trades"}}{{if .Busts}}(FROM temp.main.stored_trades WHERE internal_bust_of(global_seq, internal_key()) = 0){{else}}temp.main.stored_trades{{end}}{{end}}
-{{- define "standing trades"}}{{if .Continues}}(FROM {{template "unbusted trades" .}} WHERE NOT internal_is_repeated(global_seq)){{else}}{{template "unbusted trades" .}}{{end}}{{end}}
+{{- /* The stored trades, of which those that history and an engine both have count once; see repeated.go. */}}
+{{- define "counted trades"}}{{if .Borrows}}internal_completed(){{else if .Continues}}(FROM temp.main.stored_trades WHERE NOT internal_is_repeated(global_seq)){{else}}temp.main.stored_trades{{end}}{{end}}
+{{- define "standing trades"}}{{if .Busts}}(FROM {{template "counted trades" .}} WHERE internal_bust_of(global_seq, internal_key()) = 0){{else}}{{template "counted trades" .}}{{end}}{{end}}
 
 {{- /* Each trade that was busted, at the time of its bust. Another engine's bust may leave out accounts and fees, or fit no trade.
 With the .View "whole", a row has the fields and data of its trade, where the bust has none in their place. What an import has
@@ -9,9 +11,9 @@ taken back is then left out, because no venue has busted it. */}}
 {{- define "busted trades"}}
 {{- if and .Foreign .Busts}}(
   SELECT t.* REPLACE (b.time AS time, b.global_seq AS global_seq, b.seq AS seq, b.trading_day AS trading_day, {{if eq .View "whole"}}
-    CASE WHEN t.fields IS NULL OR b.fields IS NULL THEN coalesce(b.fields, t.fields) ELSE CAST(json_merge_patch(t.fields, b.fields) AS VARCHAR) END AS fields, coalesce(b.data, t.data) AS data
+    internal_merged_fields(t.fields, b.fields) AS fields, coalesce(b.data, t.data) AS data
     {{- else}}b.fields AS fields, b.data AS data{{end}})
-  FROM (FROM temp.main.stored_trades WHERE internal_bust_of(global_seq, internal_key()) > 0) t
+  FROM (FROM {{if .Borrows}}internal_completed(){{else}}temp.main.stored_trades{{end}} WHERE internal_bust_of(global_seq, internal_key()) > 0) t
   JOIN temp.main.stored_busts b ON b.global_seq = internal_bust_of(t.global_seq, internal_key()){{if eq .View "whole"}} WHERE b.trade_id <> 0{{end}}
 ){{else}}temp.main.stored_busts{{end}}{{end}}
 
@@ -50,6 +52,9 @@ that enters the order. Joining on the time too lets a condition on the time skip
        position_effect, trigger, trigger_price, valid_until, {{if .Foreign}}display_quantity{{else}}internal_own_quantity(display, instrument) AS display_quantity{{end}},
        {{.InLots "volume" "quantity"}} AS volume, {{.InLots "display" "display_quantity"}} AS display, {{if .Foreign}}NULL::BOOLEAN AS {{end}}forced
 {{- end}}
+
+-- The fields of two events. The second one wins.
+CREATE OR REPLACE TEMP MACRO internal_merged_fields(a, b) AS CASE WHEN a IS NULL OR b IS NULL THEN coalesce(b, a) ELSE CAST(json_merge_patch(a, b) AS VARCHAR) END;
 
 -- The name that an event has in a request and in the feed.
 CREATE OR REPLACE TEMP MACRO internal_event(event) AS

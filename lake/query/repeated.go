@@ -1,32 +1,30 @@
 package query
 
-// A trade that both history and an engine have counts once: see package imports. The engine's copy counts, and gets the accounts,
-// orders and fees that only the imported one states.
+// A trade that both history and an engine have counts once: see package imports. The engine's copy counts, and gets the side,
+// accounts, orders, fees and fields that only the imported one states.
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
-	"github.com/countinghouse/countinghouse/lake/query/internal/prune"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/record/imports"
 	"github.com/countinghouse/countinghouse/storagenode/clusters"
 )
 
-// repeatedMacro says of the global_seq of an imported trade whether an engine has that trade too. With a role, the engine's copy
-// must also have an account in that role.
-const repeatedMacro = "internal_is_repeated"
+// These macros depend on two clusters, so no script has them. repeated.sql has the rest.
+const (
+	// repeatedMacro says of the global_seq of an imported trade whether an engine has that trade too.
+	repeatedMacro = "internal_is_repeated"
+	// copiesMacro has an engine's imported copies, each with the global_seq, the side and the accounts of the engine's trade.
+	copiesMacro = "internal_copies"
+	// overlapEndMacro is the time from which an engine's trades have no imported copy.
+	overlapEndMacro = "internal_overlap_end"
+)
 
-// chargedMacro is repeatedMacro with a role, if the engine also states that side's fee, in the trade or in the account's updates,
-// or has another account there.
-const chargedMacro = "internal_is_charged"
-
-// undoneMacro has the global_seq of each imported trade whose copy an engine has busted, the time of that bust, and whether the
-// copy has an account for the imported maker and for the taker.
-const undoneMacro = "internal_undone"
-
-// importedMacro has the columns of trades for the imported ones, with the repeated ones; see views.sql.
-const importedMacro = "internal_imported"
+// comparedMacro has a cluster's trades for pairs.
+const comparedMacro = "internal_compared"
 
 // mayRepeat is false for the clusters that are named after other venues.
 func (c *cut) mayRepeat() bool { return c.of.entry != nil && c.of.entry.Name == clusters.ImportsName }
@@ -62,29 +60,20 @@ func overlapOf(history, engine *cut) (overlap, bool) {
 	return overlap{history, engine, moment(first - slack), moment(last + slack)}, first < last+slack
 }
 
-// sideTest returns a condition on one role's side of an engine's stored trade.
-type sideTest func(d *definition, engine *cut, role string) string
-
-// sideTests has what these macros ask of a side.
-var sideTests = map[string]sideTest{repeatedMacro: hasAccount, chargedMacro: isCharged}
-
-func hasAccount(_ *definition, _ *cut, role string) string { return role + "_account <> 0" }
-
-func isCharged(d *definition, engine *cut, role string) string {
-	return fmt.Sprintf("%s_account <> 0 AND (%s IS NOT NULL OR %[1]s_account IN (SELECT account FROM %[3]s WHERE fees <> 0))",
-		role, engine.shape().Fee(role), d.from(engine, storedName(tables.AccountUpdates)))
+// lenderAmong returns the overlap with the history from which an engine's trades borrow. Those of our exchange lack nothing.
+func (c *cut) lenderAmong(cuts []*cut) (overlap, bool) {
+	i := slices.IndexFunc(cuts, func(c *cut) bool { return c.mayRepeat() && c.mayContinue() })
+	if i < 0 || c.isOfImports() || !c.facts.foreign {
+		return overlap{}, false
+	}
+	return overlapOf(cuts[i], c)
 }
 
-// pairs returns the query for some columns of the imported copy of each trade, with the global_seq of the engine's and
-// the columns of comparedSides. It names each table once, because binding one takes as long as a small query. So each trade has
-// a row for each key by which it can be known.
-func (d *definition) pairs(o overlap, selected string, has sideTest) string {
+// pairs returns the query for some columns of the imported copy h and the engine's copy e of each trade. It names each table once,
+// because binding one takes as long as a small query. So each trade has a row for each key by which it can be known.
+func (d *definition) pairs(o overlap, selected string) string {
 	const tradeIDs = 0 // in shownIDs
-	label, counts := "NULL", "0 AS nth, 0 AS equals"
-	if o.engine.ids.HasLabels("trade_id") { // a file may have either
-		label = "text_id(trade_text)"
-	}
-	second, mayBeOwn := "NULL", "true"
+	second, counts, mayBeOwn := "NULL", "0 AS nth, 0 AS equals", "true"
 	if o.history.ids.lacksID.has(tradeIDs) || o.engine.ids.lacksID.has(tradeIDs) {
 		second = "epoch_us(time) // 1000000"
 		counts = fmt.Sprintf("row_number() OVER (PARTITION BY %s ORDER BY global_seq) AS nth, count(*) OVER (PARTITION BY %[1]s) AS equals", "instrument, price, quantity, "+second)
@@ -92,53 +81,36 @@ func (d *definition) pairs(o overlap, selected string, has sideTest) string {
 	if second != "NULL" && o.history.mayContinue() {
 		mayBeOwn = "h.instrument NOT IN (" + d.marketsOf(o.history, imports.OtherVenue()) + ")"
 	}
-	keyed := func(rows, ids string) string {
-		return fmt.Sprintf("(SELECT *, unnest([%s, %s]) AS known_by, unnest([true]) AS is_by_second FROM (SELECT *, %s FROM %s))", second, ids, counts, rows)
+	keyed := func(c *cut, times, ids string) string {
+		macro := c.of.prefix + comparedMacro
+		d.uses = append(d.uses, macro)
+		return fmt.Sprintf("(SELECT *, unnest([%s, %s]) AS known_by, unnest([true]) AS is_by_second FROM (SELECT *, %s FROM %s() WHERE %s))", second, ids, counts, macro, times)
 	}
-	macro := o.history.of.prefix + importedMacro
-	d.uses = append(d.uses, macro)
-	h := fmt.Sprintf("(%s, stored_id, %s FROM %s() WHERE time > %s)", selected, d.accountForms(o.engine, importedAccount), macro, o.after)
-	e := fmt.Sprintf("(SELECT %s, trade_id, %s AS has_maker, %s AS has_taker, %s AS label_id, %s FROM %s WHERE time < %s)", pairedColumns,
-		has(d, o.engine, "maker"), has(d, o.engine, "taker"), label, d.accountForms(o.engine, o.engine.storedAccount), d.from(o.engine, storedName(tables.Trades)), o.before)
-	return fmt.Sprintf(`SELECT h.*, e.global_seq AS engine_seq, has_maker, has_taker, %s
+	h, e := keyed(o.history, "time > "+o.after, "nullif(trade_id, 0)"), keyed(o.engine, "time < "+o.before, "trade_id, label_id") // a file may have either id
+	return fmt.Sprintf(`SELECT %s
 		FROM %s h JOIN %s e ON h.instrument = e.instrument AND h.price = e.price AND h.known_by = e.known_by AND h.is_by_second IS NOT DISTINCT FROM e.is_by_second
-		AND CASE WHEN h.is_by_second THEN h.quantity = e.quantity AND h.nth - greatest(h.equals - e.equals, 0) = e.nth AND (h.stored_id = 0 OR e.trade_id = 0)
+		AND CASE WHEN h.is_by_second THEN h.quantity = e.quantity AND h.nth - greatest(h.equals - e.equals, 0) = e.nth AND (h.trade_id = 0 OR e.trade_id = 0)
 		ELSE coalesce(h.quantity = e.quantity, true) AND abs(epoch_us(h.time) - epoch_us(e.time)) < %d END
-		WHERE h.is_by_second IS NULL OR %s`,
-		comparedSides(), keyed(h, "nullif(stored_id, 0)"), keyed(e, "trade_id, label_id"), imports.ClockSlack.Microseconds(), mayBeOwn)
+		WHERE h.is_by_second IS NULL OR %s`, selected, h, e, imports.ClockSlack.Microseconds(), mayBeOwn)
 }
 
-// pairedColumns are those that pairs needs of both copies.
-const pairedColumns = "global_seq, time, instrument, price, quantity, taker_side"
-
-// repeated defines one of the macros of sideTests.
-func (c *cut) repeated(macro string, cuts []*cut) *definition {
-	d, conditions := new(definition), []string{"false"}
+// repeated defines repeatedMacro.
+func (c *cut) repeated(cuts []*cut) *definition {
+	d, conditions := &definition{form: c.form}, []string{"false"}
 	for _, e := range enginesAmong(cuts) {
 		if o, overlaps := overlapOf(c, e); overlaps {
-			conditions = append(conditions, fmt.Sprintf(`imported IN (SELECT global_seq FROM (%s)
-				WHERE of_role = '' OR if((of_role = 'taker') <> is_flipped, has_taker OR is_other_taker, has_maker OR is_other_maker))`, d.pairs(o, "SELECT "+pairedColumns, sideTests[macro])))
+			conditions = append(conditions, "imported IN ("+d.pairs(o, "h.global_seq")+")")
 		}
 	}
-	d.text, d.form = createMacro+c.of.prefix+macro+"(imported, of_role := '') AS ("+strings.Join(conditions, " OR ")+")", c.form
+	d.text = createMacro + c.of.prefix + repeatedMacro + "(imported) AS (" + strings.Join(conditions, " OR ") + ")"
 	return d
 }
 
-// undone defines undoneMacro.
-func (c *cut) undone(cuts []*cut) *definition {
-	d := new(definition)
-	busts := []string{"SELECT NULL::BIGINT AS global_seq, NULL::TIMESTAMPTZ AS undone_at, false AS has_maker, false AS has_taker WHERE false"}
-	for _, e := range enginesAmong(cuts) {
-		o, overlaps := overlapOf(c, e)
-		if !overlaps || !e.shape().Busts {
-			continue
-		}
-		key := e.of.prefix + keyMacro
-		d.uses = append(d.uses, key)
-		busts = append(busts, fmt.Sprintf(`SELECT p.global_seq, greatest(b.time, p.time), if(is_flipped, has_taker, has_maker), if(is_flipped, has_maker, has_taker)
-			FROM (%s) p JOIN %s b ON b.global_seq = %s(engine_seq, %s())`, d.pairs(o, "SELECT "+pairedColumns, hasAccount), d.from(e, storedName(tables.Busts)), prune.BustOf, key))
-	}
-	d.text = fmt.Sprintf("%s() AS TABLE SELECT DISTINCT ON (global_seq) * FROM (%s) ORDER BY global_seq, undone_at", createMacro+c.of.prefix+undoneMacro, strings.Join(busts, " UNION ALL "))
-	d.form = c.form
+// copies defines copiesMacro.
+func (o overlap) copies() *definition {
+	const selected = `h.*, e.global_seq AS engine_seq, e.taker_side AS own_side,
+		e.maker_id AS own_maker_id, e.maker_account_text AS own_maker_text, e.taker_id AS own_taker_id, e.taker_account_text AS own_taker_text`
+	d := &definition{form: o.engine.form}
+	d.text = fmt.Sprintf("%s() AS TABLE SELECT DISTINCT ON (engine_seq) * FROM (%s) ORDER BY engine_seq, global_seq", createMacro+o.engine.of.prefix+copiesMacro, d.pairs(o, selected))
 	return d
 }

@@ -21,6 +21,8 @@ var (
 	foreignSQL string
 	//go:embed public.sql
 	publicSQL string
+	//go:embed repeated.sql
+	repeatedSQL string
 	//go:embed views.sql
 	viewsSQL string
 	//go:embed audit.sql
@@ -38,7 +40,7 @@ var (
 // The scripts are templates of a shape. Each statement ends with a semicolon at the end of a line.
 var (
 	notesScript = template.Must(template.New("notes").Parse(notesSQL + "{{if .Foreign}}" + foreignSQL + "{{end}}"))
-	viewScript  = template.Must(template.New("views").Parse(publicSQL + viewsSQL + auditSQL + checkpointsSQL + bookSQL + foreignStatementSQL + "{{if not .Foreign}}" + statementSQL + "{{end}}"))
+	viewScript  = template.Must(template.New("views").Parse(publicSQL + repeatedSQL + viewsSQL + auditSQL + checkpointsSQL + bookSQL + foreignStatementSQL + "{{if not .Foreign}}" + statementSQL + "{{end}}"))
 )
 
 // viewMacros has the parameters of the views, which are the same for every shape.
@@ -51,6 +53,7 @@ var viewMacros = func() map[string]*macro {
 type shape struct {
 	Common       bool   // the cluster is part of the common view
 	Continues    bool   // it has imported trades that an engine may have too
+	Borrows      bool   // it is such an engine, and the statement reads both; see shapeBeside
 	OfImports    bool   // its markets stay listed if their import is hidden or taken back
 	Foreign      bool   // another engine has written the records
 	Currency     string // its currency, as an SQL literal
@@ -136,7 +139,7 @@ var mention = regexp.MustCompile(`(temp\.main\.|TEMP VIEW )\w+|\w+\(`)
 func (s shape) compile(prefix string) script {
 	views, _ := definitions(s.linked(s.render(viewScript)))
 	statements := slices.Concat(views, s.scopedWithoutCheckpoints(), s.render(notesScript), strings.Split(numericMacros, ";\n"))
-	isOurs := map[string]bool{keyMacro: true, shownMacro: true, repeatedMacro: true, chargedMacro: true, undoneMacro: true, aliasMacro: true}
+	isOurs := map[string]bool{keyMacro: true, shownMacro: true, repeatedMacro: true, copiesMacro: true, overlapEndMacro: true, aliasMacro: true}
 	for _, t := range tables.All {
 		isOurs[storedName(t)] = true
 	}

@@ -28,17 +28,14 @@ func (c *cut) names() []string {
 
 // finder returns the finder of the names of some cuts.
 func (w *window) finder(cuts ...*cut) finder {
+	beside := make([]finder, len(cuts))
+	for i, c := range cuts {
+		beside[i] = c.finderBeside(cuts)
+	}
 	return func(name string) *definition {
-		for _, c := range cuts {
-			macro, isOwn := strings.CutPrefix(name, c.of.prefix)
-			switch {
-			case !isOwn || !c.mayRepeat():
-			case sideTests[macro] != nil:
-				return c.repeated(macro, cuts)
-			case macro == undoneMacro:
-				return c.undone(cuts)
-			case macro == aliasMacro:
-				return c.alias(cuts)
+		for i, c := range cuts {
+			if d := beside[i](name); d != nil {
+				return d
 			}
 			if d := w.definitionIn(c, name); d != nil {
 				return d

@@ -35,7 +35,7 @@ WITH found AS (
   WHERE is_client_id(client_order_id, id){{if .Foreign}} OR client_order_text = CAST(id AS VARCHAR){{end}}
   UNION ALL
   SELECT 'trade_id', unnest([maker_order_id, taker_order_id]), unnest([maker_account, taker_account]),
-         {{- if .Foreign}} unnest([maker_order_text, taker_order_text]), unnest([maker_account_text, taker_account_text]),{{end}} instrument, time FROM temp.main.stored_trades
+         {{- if .Foreign}} unnest([maker_order_text, taker_order_text]), unnest([maker_account_text, taker_account_text]),{{end}} instrument, time FROM {{template "counted trades" .}}
   WHERE trade_id = id_number(id){{if .Foreign}} OR trade_text = CAST(id AS VARCHAR){{end}}
   UNION ALL
   SELECT 'exec_id', {{template "ids of an order" .}}, instrument, time FROM temp.main.stored_order_events WHERE seq = exec_seq(id) AND instrument || '-' || seq = CAST(id AS VARCHAR)
@@ -67,7 +67,7 @@ CREATE OR REPLACE TEMP MACRO internal_volume(lots) AS CAST(lots AS {{if .WideLot
 CREATE OR REPLACE TEMP MACRO internal_levels() AS TABLE
 SELECT instrument, time, trading_day, volume, {{if .Units}}price{{else}}price_ticks{{end}} AS level,
        {{if .Foreign}}internal_time_and_seq(time, seq){{else}}seq{{end}} AS place
-       {{- if .AsSent}}, price, price_ticks IS NULL AS is_stated, if(price_ticks IS NULL, quantity, NULL) AS stated{{end}} FROM {{template "standing trades" .}};
+       {{- if .AsSent}}, price, price_ticks IS NULL AS is_stated, if(price_ticks IS NULL, quantity, NULL) AS stated{{end}} FROM {{template "standing trades" .WithoutBorrowing}};
 CREATE OR REPLACE TEMP MACRO internal_steps() AS TABLE
 SELECT instrument, {{if .Units}}1{{else}}arg_min(tick_size, seq){{end}} AS tick, max(decimals) AS decimals FROM temp.main.stored_terms GROUP BY instrument;
 CREATE OR REPLACE TEMP MACRO internal_turnover(level, lots) AS {{if or .Units .WideTurnover}}fsum(CAST(level AS DOUBLE) * lots){{else}}sum(level * lots){{end}};
@@ -198,8 +198,7 @@ SELECT account, asset, internal_asset_amount(units, decimals) AS balance
 FROM last JOIN internal_assets() USING (asset) WHERE units <> 0 ORDER BY account, asset
 {{- end}};
 
-{{- /* Both sides of each row of trades or busts, with the stored ids. Of a trade that an engine has too, an import has only the sides
-without an account there, and the engine's bust undoes them. With the .View "payments", it also has the sides whose fee only it states. */}}
+{{- /* Both sides of each row of trades or busts, with the stored ids. */}}
 {{- define "sides"}}
 {{- range $i, $role := .Roles}}{{if $i}}
 UNION ALL{{end}}
@@ -207,26 +206,14 @@ SELECT time, global_seq, instrument, trade_id, price, volume, {{$.Quantity}} AS 
        internal_side({{eq $role "taker"}}, taker_side) AS side, {{$.Fee $role}} AS fee, {{$.FeeAsset $role}} AS fee_asset,
        concat_ws(' ', if(taker_side = 'none', NULL, '{{$role}}'), {{$role}}_position_effect) AS detail
 {{- if $.Foreign}}, trade_text, {{$role}}_order_text AS order_text, {{$role}}_account_text AS account_text, fields, price_ticks IS NULL AS is_stated{{else}}, fee_asset AS asset{{end}}
-{{- if eq $.View "payments"}}, {{eq $role "taker"}} AS is_taker{{end}}
-{{if not $.Continues}}FROM {{if eq $.View "trades"}}temp.main.stored_trades{{else}}{{template "busted trades" $}}{{end}}
-{{- else if eq $.View "trades"}}FROM temp.main.stored_trades WHERE NOT internal_is_repeated(global_seq, of_role := '{{$role}}')
-{{- else if eq $.View "payments"}}FROM temp.main.stored_trades WHERE NOT internal_is_repeated(global_seq, of_role := '{{$role}}')
-  OR {{$.Fee $role}} IS NOT NULL AND NOT internal_is_charged(global_seq, of_role := '{{$role}}')
-{{- else if eq $.View "own busts"}}FROM {{template "busted trades" $}}
-{{- else}}FROM (FROM {{template "busted trades" $}} UNION ALL BY NAME
-  SELECT t.* REPLACE (undone_at AS time) FROM temp.main.stored_trades t JOIN internal_undone() USING (global_seq) WHERE NOT has_{{$role}})
-{{- end}}
+FROM {{if eq $.View "busts"}}{{template "busted trades" $}}{{else if eq $.View "standing"}}{{template "standing trades" $}}{{else}}{{template "counted trades" $}}{{end}}
 {{- end}}{{end}}
-{{- if .Continues}}
-CREATE OR REPLACE TEMP MACRO internal_imported() AS TABLE SELECT trade_id AS stored_id, {{template "columns of a trade" .For "trades"}} FROM {{template "unbusted trades" .}};
--- The sides that count in a statement, and with the sign -1 their busts. A bust that the engine's statement counts has no global_seq.
-CREATE OR REPLACE TEMP MACRO internal_paying_sides() AS TABLE
-SELECT s.* EXCLUDE (is_taker) REPLACE (if(sign = -1, undone_at, time) AS time, if(sign = -1 AND if(is_taker, has_taker, has_maker), NULL, s.global_seq) AS global_seq), coalesce(sign, 1) AS sign
-FROM ({{template "sides" .For "payments"}}) s LEFT JOIN (SELECT *, unnest([1, -1]) AS sign FROM internal_undone()) u ON u.global_seq = s.global_seq
-UNION ALL SELECT *, -1 FROM ({{template "sides" .For "own busts"}});
-{{- end}}
 CREATE OR REPLACE TEMP MACRO internal_trade_sides() AS TABLE {{template "sides" .For "trades"}};
 CREATE OR REPLACE TEMP MACRO internal_bust_sides() AS TABLE {{template "sides" .For "busts"}};
+-- The sides that count for accounts and orders, and with the sign -1 their busts. What an import has taken back has never happened.
+CREATE OR REPLACE TEMP MACRO internal_signed_sides() AS TABLE
+{{if .OfImports}}SELECT *, 1 AS sign FROM ({{template "sides" .For "standing"}})
+{{- else}}SELECT *, 1 AS sign FROM internal_trade_sides() UNION ALL SELECT *, -1 FROM internal_bust_sides(){{end}};
 
 -- All that happened to an order. remaining is what was left of its volume afterwards, fee
 -- what the account paid for a trade, reason why it was cancelled, or for which price it waits.
@@ -239,9 +226,8 @@ WITH events AS NOT MATERIALIZED (
          {{.Quantity}} AS quantity{{if .Foreign}}, order_text, account_text, fields{{end}},
          id_is_text(id) AND (is_client_id(client_order_id, id){{if .Foreign}} OR order_text = CAST(id AS VARCHAR) OR client_order_text = CAST(id AS VARCHAR){{end}}) AS named FROM temp.main.stored_order_events
 ), fills AS NOT MATERIALIZED (
-  SELECT *, 'trade' AS event FROM internal_trade_sides()
-  UNION ALL BY NAME
-  SELECT * REPLACE (-fee AS fee), 'bust' AS event, 'trade ' || {{.Value "" "trade_id"}} AS reason FROM internal_bust_sides()
+  SELECT * EXCLUDE (sign) REPLACE (if(sign = 1, fee, -fee) AS fee), if(sign = 1, 'trade', 'bust') AS event,
+         if(sign = 1, NULL, 'trade ' || {{.Value "" "trade_id"}}) AS reason FROM internal_signed_sides()
 ), steps AS NOT MATERIALIZED (
   FROM events UNION ALL BY NAME SELECT *{{if .Foreign}}, id_is_text(id) AND order_text = CAST(id AS VARCHAR) AS named{{end}} FROM fills
 ), meant AS (
@@ -266,4 +252,4 @@ WITH events AS NOT MATERIALIZED (
 SELECT time, instrument, internal_event(event) AS event, {{.ID "" "account"}}, side, price, {{.InLots "volume" "quantity"}} AS volume,
        {{.InLots "left_volume" "remaining_quantity"}} AS remaining, fee, fee_asset, reason, global_seq, {{.ID "" "order_id"}}, quantity,
        {{if not .Foreign}}internal_own_quantity(left_volume, instrument) AS {{else if not .AsSent}}internal_quantity(left_volume, internal_lot(instrument)) AS {{end}}remaining_quantity, {{template "fields" .}}
-FROM lived ORDER BY order_id, instrument, global_seq{{if .Continues}}, lived.event = 'bust'{{end}};
+FROM lived ORDER BY order_id, instrument, global_seq;

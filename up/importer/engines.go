@@ -57,19 +57,31 @@ type liveMarket struct {
 type liveTrade struct {
 	time             int64
 	side             record.Side
-	accounts         []string // each form of both accounts, or nil
+	maker, taker     account
 	hasID, isInFiles bool
 }
 
-// contradicts reports whether a copy of the trade has another side or another account. A number and a text may name the same one.
+// account has the forms in which an engine names one: the id that SQL shows, and its text. Both may be empty.
+type account [2]string
+
+// excludes reports whether a file's account is known to be another one. A number and a text may name the same one.
+func (a account) excludes(imported string) bool {
+	hasItsForm := func(own string) bool { return own != "" && (numberOf(own) == 0) == (numberOf(imported) == 0) }
+	return imported != "" && slices.ContainsFunc(a[:], hasItsForm) && !slices.Contains(a[:], imported)
+}
+
+// contradicts reports whether a copy of the trade has another side or another account.
 func (t *liveTrade) contradicts(r row) bool {
-	isStranger := func(account string) bool {
-		hasItsForm := func(own string) bool { return own != "" && (numberOf(own) == 0) == (numberOf(account) == 0) }
-		return account != "" && slices.ContainsFunc(t.accounts, hasItsForm) && !slices.Contains(t.accounts, account)
+	maker, taker, areBuyerAndSeller, _ := r.Details.Unpack()
+	failsStraight := t.maker.excludes(maker.Account) || t.taker.excludes(taker.Account)
+	failsCrossed := t.maker.excludes(taker.Account) || t.taker.excludes(maker.Account)
+	switch {
+	case t.side == 0:
+		return failsStraight && failsCrossed
+	case areBuyerAndSeller && t.side == record.Buy:
+		return failsCrossed
 	}
-	maker, taker, _, _ := r.Details.Unpack()
-	sidesDiffer := t.side != 0 && r.Side != 0 && t.side != r.Side
-	return sidesDiffer || isStranger(maker.Account) || isStranger(taker.Account)
+	return failsStraight || r.Side != 0 && r.Side != t.side
 }
 
 // secondDigest stands for a trade without an id.
@@ -94,16 +106,20 @@ func (j *job) readEngines(ctx context.Context) error {
 		names = append(names, m.name)
 		times.cover(m.near())
 	}
+	var asSent string // the engine's trades must not borrow from earlier imports
+	if slices.ContainsFunc(survey.Clusters, func(c clusters.Cluster) bool { return c.Name == clusters.ImportsName }) {
+		asSent = "SET skip_clusters = " + sqlText(clusters.ImportsName) + ";\n"
+	}
 	for _, c := range slices.DeleteFunc(survey.Clusters, clusters.Cluster.IsForImports) {
-		source, within := []string{"--clusters", list}, "cluster = "+sqlText(c.Name)
+		source, first, within := []string{"--clusters", list}, asSent, "cluster = "+sqlText(c.Name)
 		home := filepath.Dir(c.LakeDir())
 		isAtHome := updir.MayExist(filepath.Join(home, engine.OutboxName))
 		if isAtHome && updir.HasWholeLake(home) { // it need not be running
-			source, within = []string{"--lake", c.Lake}, "true"
+			source, first, within = []string{"--lake", c.Lake}, "", "true"
 		} else if !updir.MayExist(list) { // a lone engine has no entry yet
-			source, within = []string{"--lake", c.Lake, "--shards", c.Shards}, "true"
+			source, first, within = []string{"--lake", c.Lake, "--shards", c.Shards}, "", "true"
 		}
-		query := fmt.Sprintf(engineQuery, within+" AND "+among(names), during(times))
+		query := first + fmt.Sprintf(engineQuery, within+" AND "+among(names), during(times))
 		if err := runQuery(ctx, source, query, func(cells []string) error { return j.takeLive(c.Name, cells) }); err != nil {
 			return fmt.Errorf("compare with the trades of the engine in %s: %w. Start up, or give --engine history-NAME if the files are another venue's", c.Name, err)
 		}
@@ -146,12 +162,10 @@ func (l *liveMarket) add(t tradefile.Trade, label string, accountTexts, accounts
 	}
 	own, labelled := &liveTrade{time: t.Time, side: t.Side, hasID: t.ID != ""}, t
 	labelled.ID = cmp.Or(label, t.ID)
-	if !slices.Contains(accounts, "") {
-		own.accounts = slices.Concat(accounts, accountTexts)
-		for i, cell := range own.accounts {
-			own.accounts[i] = strings.Clone(cell) // or it would keep its whole row
-		}
+	kept := func(role int) account { // a cell would keep its whole row
+		return account{strings.Clone(accounts[role]), strings.Clone(accountTexts[role])}
 	}
+	own.maker, own.taker = kept(0), kept(1)
 	l.trades = append(l.trades, own)
 	for _, digest := range slices.Compact([]uint64{secondDigest(t), repeatDigest(t), repeatDigest(labelled)}) {
 		l.byDigest[digest] = append(l.byDigest[digest], own)

@@ -1,0 +1,51 @@
+
+{{- /* A trade that both history and an engine have: see repeated.go. */}}
+{{- if .Common}}
+-- The trades as they are compared. An account's id is a text.
+CREATE OR REPLACE TEMP MACRO internal_compared() AS TABLE
+SELECT global_seq, time, instrument, price, {{.Quantity}} AS quantity, taker_side, trade_id, {{if .HasLabels "trade_id"}}text_id(trade_text){{else}}NULL{{end}} AS label_id
+{{- if .Foreign}}, fields{{range .Roles}},
+       CAST({{$.Value "" (print . "_account")}} AS VARCHAR) AS {{.}}_id, {{.}}_account_text, {{.}}_order_id, {{.}}_order_text, {{$.Fee .}} AS {{.}}_fee, {{.}}_fee_asset
+{{- end}}{{end}}
+FROM {{if .Continues}}{{template "unbusted trades" .}}{{else}}temp.main.stored_trades{{end}};
+{{- end}}
+
+{{- /* A file has only the number or only the text of an account. These give what the engine knows of it. */}}
+{{- if .Borrows}}
+CREATE OR REPLACE TEMP MACRO internal_account_id(id) AS {{if .HasLabels "account"}}internal_account_form(id, false, internal_key()){{else}}id{{end}};
+CREATE OR REPLACE TEMP MACRO internal_account_text(id) AS
+  {{if .HasLabels "account"}}internal_account_form(id, true, internal_key()){{else}}if(id_number(id) IS NULL, id, NULL){{end}};
+
+-- Null if one of the accounts is missing, or if nothing links the number of one to the text of the other.
+CREATE OR REPLACE TEMP MACRO internal_same_account(own, own_text, imported) AS if(
+  (id_number(internal_account_id(own)) IS NULL) = (id_number(internal_account_id(imported)) IS NULL),
+  internal_account_id(own) = internal_account_id(imported), coalesce(own_text, internal_account_text(own)) = internal_account_text(imported));
+
+-- The imported copies, in the roles of the engine's. The accounts say whether the roles are flipped. Where they do not, a trade
+-- without a taker has its buyer as the maker. A side for which the engine has another account lends nothing. Package feed has the same rules.
+CREATE OR REPLACE TEMP MACRO internal_lent() AS TABLE
+SELECT engine_seq, fields, CASE WHEN NOT is_flipped THEN taker_side WHEN taker_side = 'buy' THEN 'sell' WHEN taker_side IS NOT NULL THEN 'buy' END AS taker_side
+{{- range $own := .Roles}}{{$other := $.OtherRole $own}}{{range $column := $.LentColumns}},
+       CASE WHEN is_flipped THEN if({{$own}}_is_{{$other}} IS FALSE, NULL, {{$other}}_{{$column}}) WHEN {{$own}}_is_{{$own}} IS NOT FALSE THEN {{$own}}_{{$column}} END AS {{$own}}_{{$column}}
+{{- end}}{{end}}
+FROM (
+  SELECT *, (maker_is_maker OR taker_is_taker) IS TRUE AS is_straight, (maker_is_taker OR taker_is_maker) IS TRUE AS is_crossed,
+         if(is_straight <> is_crossed, is_crossed, concat(taker_side, own_side) IN ('nonebuy', 'buynone')) AS is_flipped
+  FROM (SELECT *{{range $own := .Roles}}{{range $.Roles}}, internal_same_account(own_{{$own}}_id, own_{{$own}}_text, {{.}}_id) AS {{$own}}_is_{{.}}{{end}}{{end}} FROM internal_copies())
+);
+
+-- The engine's stored trades, with what only their imported copies state. Later ones stay outside the join, so that a condition on an account skips their files.
+CREATE OR REPLACE TEMP MACRO internal_completed() AS TABLE
+FROM temp.main.stored_trades WHERE time >= internal_overlap_end()
+UNION ALL SELECT e.* REPLACE (
+  coalesce(e.taker_side, h.taker_side) AS taker_side, internal_merged_fields(h.fields, e.fields) AS fields
+{{- range .Roles}}{{$fee := $.Fee .}},
+  if(e.{{.}}_account = 0 AND h.{{.}}_id IS NOT NULL, cast_to_type(text_id(internal_account_id(h.{{.}}_id)), e.{{.}}_account), e.{{.}}_account) AS {{.}}_account,
+  if(e.{{.}}_account = 0, internal_account_text(h.{{.}}_id), e.{{.}}_account_text) AS {{.}}_account_text,
+  if(e.{{.}}_order_id = 0 AND h.{{.}}_order_id <> 0, cast_to_type(h.{{.}}_order_id, e.{{.}}_order_id), e.{{.}}_order_id) AS {{.}}_order_id,
+  if(e.{{.}}_order_id = 0, h.{{.}}_order_text, e.{{.}}_order_text) AS {{.}}_order_text,
+  coalesce(e.{{$fee}}, h.{{.}}_fee) AS {{$fee}},
+  if(e.{{$fee}} IS NULL AND h.{{.}}_fee IS NOT NULL, h.{{.}}_fee_asset, e.{{.}}_fee_asset) AS {{.}}_fee_asset
+{{- end}})
+FROM (FROM temp.main.stored_trades WHERE time < internal_overlap_end()) e LEFT JOIN internal_lent() h ON engine_seq = e.global_seq;
+{{- end}}
