@@ -57,8 +57,7 @@ FROM (
   SELECT time, global_seq, instrument, account, event, order_id, client_order_id, client_order_text, side, price, volume, quantity,{{if .Foreign}} account_text, order_text, fields,{{end}}
          if(event = 'cancel', reason, concat_ws(' ', if(forced, 'forced', NULL), position_effect, kind, time_in_force, coalesce(trigger || ' to ' || trigger_price, trigger))) AS detail
   FROM {{if .LacksOwners}}{{template "order events with accounts" .}}{{else}}{{template "order events" .}}{{end}}
-  UNION ALL BY NAME SELECT *, 'trade' AS event FROM internal_trade_sides()
-  UNION ALL BY NAME SELECT * REPLACE (-fee AS fee), 'bust' AS event FROM internal_bust_sides()
+  UNION ALL BY NAME SELECT * EXCLUDE (sign) REPLACE (if(sign = 1, fee, -fee) AS fee), if(sign = 1, 'trade', 'bust') AS event FROM internal_all_sides()
 {{- if and .Foreign .Busts}}
   UNION ALL BY NAME
   SELECT time, global_seq, instrument, trade_id, trade_text, fields, 'unmatched_bust' AS event, concat_ws(' ', 'no standing trade has', quantity, 'at', price) AS detail

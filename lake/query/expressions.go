@@ -22,12 +22,18 @@ func (shape) OtherRole(role string) string {
 
 // LentColumns are what an imported side may lend to an engine's copy, without the role.
 func (shape) LentColumns() []string {
-	return []string{"id", "order_id", "order_text", "fee", "fee_asset"}
+	return []string{"number", "text", "order_id", "order_text", "fee", "fee_asset"}
 }
 
 // WithoutBorrowing is for the views that need nothing of a trade's sides.
 func (s shape) WithoutBorrowing() shape {
 	s.Borrows = false
+	return s
+}
+
+// WithLent is for a part of a query that has internal_lent() as its WITH query lent.
+func (s shape) WithLent() shape {
+	s.HasLent = true
 	return s
 }
 

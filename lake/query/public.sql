@@ -2,7 +2,7 @@
 
 {{- define "unbusted trades"}}{{if .Busts}}(FROM temp.main.stored_trades WHERE internal_bust_of(global_seq, internal_key()) = 0){{else}}temp.main.stored_trades{{end}}{{end}}
 {{- /* The stored trades, of which those that history and an engine both have count once; see repeated.go. */}}
-{{- define "counted trades"}}{{if .Borrows}}internal_completed(){{else if .Continues}}(FROM temp.main.stored_trades WHERE NOT internal_is_repeated(global_seq)){{else}}temp.main.stored_trades{{end}}{{end}}
+{{- define "counted trades"}}{{if .Borrows}}{{template "completed trades" .}}{{else if .Continues}}(FROM temp.main.stored_trades WHERE NOT internal_is_repeated(global_seq)){{else}}temp.main.stored_trades{{end}}{{end}}
 {{- define "standing trades"}}{{if .Busts}}(FROM {{template "counted trades" .}} WHERE internal_bust_of(global_seq, internal_key()) = 0){{else}}{{template "counted trades" .}}{{end}}{{end}}
 
 {{- /* Each trade that was busted, at the time of its bust. Another engine's bust may leave out accounts and fees, or fit no trade.
@@ -13,7 +13,7 @@ taken back is then left out, because no venue has busted it. */}}
   SELECT t.* REPLACE (b.time AS time, b.global_seq AS global_seq, b.seq AS seq, b.trading_day AS trading_day, {{if eq .View "whole"}}
     internal_merged_fields(t.fields, b.fields) AS fields, coalesce(b.data, t.data) AS data
     {{- else}}b.fields AS fields, b.data AS data{{end}})
-  FROM (FROM {{if .Borrows}}internal_completed(){{else}}temp.main.stored_trades{{end}} WHERE internal_bust_of(global_seq, internal_key()) > 0) t
+  FROM (FROM {{if .Borrows}}{{template "completed trades" .}}{{else}}temp.main.stored_trades{{end}} WHERE internal_bust_of(global_seq, internal_key()) > 0) t
   JOIN temp.main.stored_busts b ON b.global_seq = internal_bust_of(t.global_seq, internal_key()){{if eq .View "whole"}} WHERE b.trade_id <> 0{{end}}
 ){{else}}temp.main.stored_busts{{end}}{{end}}
 

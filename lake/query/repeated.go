@@ -109,7 +109,7 @@ func (c *cut) repeated(cuts []*cut) *definition {
 // copies defines copiesMacro.
 func (o overlap) copies() *definition {
 	const selected = `h.*, e.global_seq AS engine_seq, e.taker_side AS own_side,
-		e.maker_id AS own_maker_id, e.maker_account_text AS own_maker_text, e.taker_id AS own_taker_id, e.taker_account_text AS own_taker_text`
+		e.maker_id AS own_maker_id, e.maker_account_text AS own_maker_label, e.taker_id AS own_taker_id, e.taker_account_text AS own_taker_label`
 	d := &definition{form: o.engine.form}
 	d.text = fmt.Sprintf("%s() AS TABLE SELECT DISTINCT ON (engine_seq) * FROM (%s) ORDER BY engine_seq, global_seq", createMacro+o.engine.of.prefix+copiesMacro, d.pairs(o, selected))
 	return d

@@ -12,14 +12,10 @@ FROM {{if .Continues}}{{template "unbusted trades" .}}{{else}}temp.main.stored_t
 
 {{- /* A file has only the number or only the text of an account. These give what the engine knows of it. */}}
 {{- if .Borrows}}
-CREATE OR REPLACE TEMP MACRO internal_account_id(id) AS {{if .HasLabels "account"}}internal_account_form(id, false, internal_key()){{else}}id{{end}};
+CREATE OR REPLACE TEMP MACRO internal_account_number(id) AS
+  try_cast(regexp_extract({{if .HasLabels "account"}}internal_account_form(id, false, internal_key()){{else}}id{{end}}, '^[1-9][0-9]*$') AS BIGINT);
 CREATE OR REPLACE TEMP MACRO internal_account_text(id) AS
-  {{if .HasLabels "account"}}internal_account_form(id, true, internal_key()){{else}}if(id_number(id) IS NULL, id, NULL){{end}};
-
--- Null if one of the accounts is missing, or if nothing links the number of one to the text of the other.
-CREATE OR REPLACE TEMP MACRO internal_same_account(own, own_text, imported) AS if(
-  (id_number(internal_account_id(own)) IS NULL) = (id_number(internal_account_id(imported)) IS NULL),
-  internal_account_id(own) = internal_account_id(imported), coalesce(own_text, internal_account_text(own)) = internal_account_text(imported));
+  {{if .HasLabels "account"}}internal_account_form(id, true, internal_key()){{else}}if(internal_account_number(id) IS NULL, id, NULL){{end}};
 
 -- The imported copies, in the roles of the engine's. The accounts say whether the roles are flipped. Where they do not, a trade
 -- without a taker has its buyer as the maker. A side for which the engine has another account lends nothing. Package feed has the same rules.
@@ -31,21 +27,28 @@ SELECT engine_seq, fields, CASE WHEN NOT is_flipped THEN taker_side WHEN taker_s
 FROM (
   SELECT *, (maker_is_maker OR taker_is_taker) IS TRUE AS is_straight, (maker_is_taker OR taker_is_maker) IS TRUE AS is_crossed,
          if(is_straight <> is_crossed, is_crossed, concat(taker_side, own_side) IN ('nonebuy', 'buynone')) AS is_flipped
-  FROM (SELECT *{{range $own := .Roles}}{{range $.Roles}}, internal_same_account(own_{{$own}}_id, own_{{$own}}_text, {{.}}_id) AS {{$own}}_is_{{.}}{{end}}{{end}} FROM internal_copies())
+  FROM ( -- null if one of two accounts is missing, or if nothing links the number of one to the text of the other
+    SELECT *{{range $own := .Roles}}{{range $.Roles}}, coalesce(own_{{$own}}_number = {{.}}_number, own_{{$own}}_text = {{.}}_text) AS {{$own}}_is_{{.}}{{end}}{{end}} FROM (
+      SELECT *{{range .Roles}}, internal_account_number({{.}}_id) AS {{.}}_number, internal_account_text({{.}}_id) AS {{.}}_text,
+             internal_account_number(own_{{.}}_id) AS own_{{.}}_number, coalesce(own_{{.}}_label, internal_account_text(own_{{.}}_id)) AS own_{{.}}_text{{end}}
+      FROM internal_copies()
+    )
+  )
 );
+{{- end}}
 
--- The engine's stored trades, with what only their imported copies state. Later ones stay outside the join, so that a condition on an account skips their files.
-CREATE OR REPLACE TEMP MACRO internal_completed() AS TABLE
+{{- /* The engine's stored trades, with what only their imported copies state. Later ones stay outside the join, so that a condition on an account skips their files. */}}
+{{- define "completed trades"}}(
 FROM temp.main.stored_trades WHERE time >= internal_overlap_end()
 UNION ALL SELECT e.* REPLACE (
   coalesce(e.taker_side, h.taker_side) AS taker_side, internal_merged_fields(h.fields, e.fields) AS fields
 {{- range .Roles}}{{$fee := $.Fee .}},
-  if(e.{{.}}_account = 0 AND h.{{.}}_id IS NOT NULL, cast_to_type(text_id(internal_account_id(h.{{.}}_id)), e.{{.}}_account), e.{{.}}_account) AS {{.}}_account,
-  if(e.{{.}}_account = 0, internal_account_text(h.{{.}}_id), e.{{.}}_account_text) AS {{.}}_account_text,
+  if(e.{{.}}_account = 0, cast_to_type(coalesce(h.{{.}}_number, text_id(h.{{.}}_text), 0), e.{{.}}_account), e.{{.}}_account) AS {{.}}_account,
+  if(e.{{.}}_account = 0, h.{{.}}_text, e.{{.}}_account_text) AS {{.}}_account_text,
   if(e.{{.}}_order_id = 0 AND h.{{.}}_order_id <> 0, cast_to_type(h.{{.}}_order_id, e.{{.}}_order_id), e.{{.}}_order_id) AS {{.}}_order_id,
   if(e.{{.}}_order_id = 0, h.{{.}}_order_text, e.{{.}}_order_text) AS {{.}}_order_text,
   coalesce(e.{{$fee}}, h.{{.}}_fee) AS {{$fee}},
   if(e.{{$fee}} IS NULL AND h.{{.}}_fee IS NOT NULL, h.{{.}}_fee_asset, e.{{.}}_fee_asset) AS {{.}}_fee_asset
 {{- end}})
-FROM (FROM temp.main.stored_trades WHERE time < internal_overlap_end()) e LEFT JOIN internal_lent() h ON engine_seq = e.global_seq;
-{{- end}}
+FROM (FROM temp.main.stored_trades WHERE time < internal_overlap_end()) e LEFT JOIN {{if .HasLent}}lent{{else}}internal_lent(){{end}} h ON engine_seq = e.global_seq
+){{end}}

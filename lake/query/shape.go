@@ -54,6 +54,7 @@ type shape struct {
 	Common       bool   // the cluster is part of the common view
 	Continues    bool   // it has imported trades that an engine may have too
 	Borrows      bool   // it is such an engine, and the statement reads both; see shapeBeside
+	HasLent      bool   // see WithLent
 	OfImports    bool   // its markets stay listed if their import is hidden or taken back
 	Foreign      bool   // another engine has written the records
 	Currency     string // its currency, as an SQL literal

@@ -210,10 +210,15 @@ FROM {{if eq $.View "busts"}}{{template "busted trades" $}}{{else if eq $.View "
 {{- end}}{{end}}
 CREATE OR REPLACE TEMP MACRO internal_trade_sides() AS TABLE {{template "sides" .For "trades"}};
 CREATE OR REPLACE TEMP MACRO internal_bust_sides() AS TABLE {{template "sides" .For "busts"}};
--- The sides that count for accounts and orders, and with the sign -1 their busts. What an import has taken back has never happened.
+-- Both of them, the busts with the sign -1. The imported copies are named once, because planning them takes longer than reading them.
+CREATE OR REPLACE TEMP MACRO internal_all_sides() AS TABLE
+{{if .Borrows}}FROM (
+  WITH lent AS MATERIALIZED (FROM internal_lent())
+  SELECT *, 1 AS sign FROM ({{template "sides" .WithLent.For "trades"}}) UNION ALL SELECT *, -1 FROM ({{template "sides" .WithLent.For "busts"}})
+){{else}}SELECT *, 1 AS sign FROM internal_trade_sides() UNION ALL SELECT *, -1 FROM internal_bust_sides(){{end}};
+-- Those that count for accounts and orders. What an import has taken back has never happened.
 CREATE OR REPLACE TEMP MACRO internal_signed_sides() AS TABLE
-{{if .OfImports}}SELECT *, 1 AS sign FROM ({{template "sides" .For "standing"}})
-{{- else}}SELECT *, 1 AS sign FROM internal_trade_sides() UNION ALL SELECT *, -1 FROM internal_bust_sides(){{end}};
+{{if .OfImports}}SELECT *, 1 AS sign FROM ({{template "sides" .For "standing"}}){{else}}FROM internal_all_sides(){{end}};
 
 -- All that happened to an order. remaining is what was left of its volume afterwards, fee
 -- what the account paid for a trade, reason why it was cancelled, or for which price it waits.
