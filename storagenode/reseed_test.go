@@ -91,11 +91,15 @@ func TestAnEmptiedMemberIsNoWitness(t *testing.T) {
 	}
 }
 
-// spoilStore makes the member's store unreadable, and leaves its log intact.
+// spoilStore makes the member's store unreadable, and leaves its log intact. Only a reseed mends that: with a single store,
+// the member would name it again if the others were holding an election.
 func (m *member) spoilStore() {
 	m.t.Helper()
 	m.stop()
 	m.flip(datadir.CurrentFile, 9)
+	if err := os.Mkdir(filepath.Join(m.dir, datadir.NextStore("store-000100")), 0o700); err != nil {
+		m.t.Fatal(err)
+	}
 }
 
 func TestFilesThatTheLeaderIsSeenToHaveAreDeleted(t *testing.T) {
