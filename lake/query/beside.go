@@ -21,6 +21,8 @@ func (cl *cluster) mayAffect(other *cluster, relation string, all []*cluster) bo
 	relation = strings.TrimPrefix(relation, constantPrefix)
 	isEngine, isOtherEngine := !cl.entry.IsForImports(), !other.entry.IsForImports()
 	switch {
+	case relation == "instruments": // only history's listing gives way
+		return isEngine && other.isHistory()
 	case !slices.Contains(ofSharedTrades, relation):
 		return false
 	case isEngine && isOtherEngine: // a market that two engines have stays apart

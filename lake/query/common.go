@@ -161,6 +161,9 @@ func (w *window) union(ctx context.Context, r relation, cuts []*cut, use listing
 		if isOfTrades(name) && c.mayRepeat() && markets != "" {
 			inTermsOfEngine(columns, values)
 			from += fmt.Sprintf(" LEFT JOIN (SELECT * EXCLUDE (cluster) FROM %s WHERE cluster = %s) USING (instrument)", markets, values[clusterColumn])
+			if name == "order_life" { // the join may change the order
+				from = "(FROM " + from + " ORDER BY order_id, instrument, global_seq)"
+			}
 		}
 		selected := selectAs(columns, own, values)
 		if joinsBars {

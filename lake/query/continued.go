@@ -58,7 +58,9 @@ func (d *definition) continuedMarkets(cuts []*cut) string {
 }
 
 // isOfTrades reports whether a relation has a row for each trade, or for each of its sides.
-func isOfTrades(name string) bool { return name == "trades" || name == "fills" }
+func isOfTrades(name string) bool {
+	return slices.Contains([]string{"trades", "fills", "order_life", "audit_trail"}, name)
+}
 
 func isOfBars(name string) bool { return barSteps[strings.TrimPrefix(name, constantPrefix)] != "" }
 

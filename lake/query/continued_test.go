@@ -72,7 +72,8 @@ func TestEveryJoinFindsOneInstrumentForAnImportedTrade(t *testing.T) {
 // movedVenue returns a history and its engine, whose clocks stand at noon of 2 January 2025.
 func movedVenue(t *testing.T) (history, spot *store) {
 	history, spot = openStore(t, "history"), openStore(t, "spot")
-	must(history.engine.List(t.Context(), &pb.ListRequest{Listings: []*pb.Listing{{Instrument: "A", Fields: imports.OwnVenue()}}}))
+	history.name = history.entry.Name // so its trades need no ids
+	must(history.engine.List(t.Context(), &pb.ListRequest{Engine: history.name, Listings: []*pb.Listing{{Instrument: "A", Fields: imports.OwnVenue()}}}))
 	history.now = time.Date(2025, 1, 2, 12, 0, 0, 0, time.UTC).UnixNano()
 	spot.now = history.now
 	return history, spot
@@ -147,5 +148,37 @@ func TestEveryViewHasWhatOnlyTheFileStates(t *testing.T) {
 		"select cluster, account, fee::float from (from order_life(20) union all from order_life('o-3'))": "spot 7 0.5; spot 7 0.5",
 		"select cluster, fields->>'desk' from trades where maker_account = 'bo'":                          "spot x",
 		"select cluster from statement('bo')":                                                             "spot",
+	}.check(t, "a continued market", both)
+}
+
+func TestAccountsTellEqualTradesWithoutIDsApart(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	history, spot := movedVenue(t)
+	between := func(id, maker, taker int) string {
+		return fmt.Sprintf("%s%d, 'makerAccount': %d, 'takerAccount': %d", sharedTrade, id, maker, taker)
+	}
+	history.send(between(0, 2, 3)+", 'takerFee': '1'", between(0, 2, 3)+", 'takerFee': '2'", between(0, 3, 1)+", 'takerFee': '3', 'makerFee': '4'")
+	spot.send(between(1, 3, 1), between(2, 2, 3), between(3, 2, 3))
+	both, _ := commonView(t, history.entry, spot.entry)
+	replies{
+		"select taker_account, taker_fee::int, coalesce(maker_fee::int, 0) from trades order by global_seq": "1 3 4; 3 1 0; 3 2 0",
+	}.check(t, "a continued market", both)
+}
+
+func TestAnImportedOrderIsFoundInTheEnginesTerms(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	history, spot := movedVenue(t)
+	must(spot.engine.List(t.Context(), &pb.ListRequest{Listings: []*pb.Listing{{Instrument: "A", Lot: "0.25"}}}))
+	history.send(sharedTrade + "1, 'takerAccount': 7, 'takerOrderId': 70")
+	spot.send(sharedTrade + "2")
+	both, _ := commonView(t, history.entry, spot.entry)
+	replies{
+		"select cluster, account from find_order(70)":                                                       "history 7",
+		"select volume::int from order_life(70)":                                                            "4",
+		"select volume::int from audit_trail where order_id = 70":                                           "4",
+		"select count(*) from audit_trail join instruments using (cluster, instrument) where order_id = 70": "1",
+		"select count(*) from instruments where cluster = 'history'":                                        "0",
 	}.check(t, "a continued market", both)
 }

@@ -27,7 +27,8 @@ type store struct {
 	t        *testing.T
 	engine   pb.SidecarServer
 	sequence uint64
-	now      int64 // the time of what it sends; 0 for the present
+	name     string // of the engine; empty for none
+	now      int64  // the time of what it sends; 0 for the present
 	entry    clusters.Cluster
 	shards   *client.Client
 	lake     *warehouse.Lake
@@ -45,7 +46,7 @@ func openStore(t *testing.T, name string) *store {
 // send publishes each event as a transaction. An event is its type, and the members of its body in JSON with single quotes.
 func (s *store) send(events ...string) {
 	s.t.Helper()
-	request := &pb.PublishRequest{Durable: true}
+	request := &pb.PublishRequest{Engine: s.name, Durable: true}
 	for _, text := range events {
 		kind, body, _ := strings.Cut(strings.ReplaceAll(text, "'", `"`), " ")
 		instrument := `"instrument": "A", `

@@ -17,7 +17,7 @@ import (
 const (
 	// repeatedMacro says of the global_seq of an imported trade whether an engine has that trade too.
 	repeatedMacro = "internal_is_repeated"
-	// copiesMacro has an engine's imported copies, each with the global_seq, the side and the accounts of the engine's trade.
+	// copiesMacro has the imported trades that may be copies of an engine's, each with the global_seq, the side and the accounts of the engine's trade.
 	copiesMacro = "internal_copies"
 	// overlapEndMacro is the time from which an engine's trades have no imported copy.
 	overlapEndMacro = "internal_overlap_end"
@@ -71,7 +71,8 @@ func (c *cut) lenderAmong(cuts []*cut) (overlap, bool) {
 
 // pairs returns the query for some columns of the imported copy h and the engine's copy e of each trade. It names each table once,
 // because binding one takes as long as a small query. So each trade has a row for each key by which it can be known.
-func (d *definition) pairs(o overlap, selected string) string {
+// Up to alikeMax equal trades without ids are paired in every way, and more by their order.
+func (d *definition) pairs(o overlap, selected string, alikeMax int) string {
 	const tradeIDs = 0 // in shownIDs
 	second, counts, mayBeOwn := "NULL", "0 AS nth, 0 AS equals", "true"
 	if o.history.ids.lacksID.has(tradeIDs) || o.engine.ids.lacksID.has(tradeIDs) {
@@ -89,9 +90,10 @@ func (d *definition) pairs(o overlap, selected string) string {
 	h, e := keyed(o.history, "time > "+o.after, "nullif(trade_id, 0)"), keyed(o.engine, "time < "+o.before, "trade_id, label_id") // a file may have either id
 	return fmt.Sprintf(`SELECT %s
 		FROM %s h JOIN %s e ON h.instrument = e.instrument AND h.price = e.price AND h.known_by = e.known_by AND h.is_by_second IS NOT DISTINCT FROM e.is_by_second
-		AND CASE WHEN h.is_by_second THEN h.quantity = e.quantity AND h.nth - greatest(h.equals - e.equals, 0) = e.nth AND (h.trade_id = 0 OR e.trade_id = 0)
+		AND CASE WHEN h.is_by_second THEN h.quantity = e.quantity AND (h.trade_id = 0 OR e.trade_id = 0)
+		AND (h.nth - greatest(h.equals - e.equals, 0) = e.nth OR greatest(h.equals, e.equals) <= %d)
 		ELSE coalesce(h.quantity = e.quantity, true) AND abs(epoch_us(h.time) - epoch_us(e.time)) < %d END
-		WHERE h.is_by_second IS NULL OR %s`, selected, h, e, imports.ClockSlack.Microseconds(), mayBeOwn)
+		WHERE h.is_by_second IS NULL OR %s`, selected, h, e, alikeMax, imports.ClockSlack.Microseconds(), mayBeOwn)
 }
 
 // repeated defines repeatedMacro.
@@ -99,18 +101,21 @@ func (c *cut) repeated(cuts []*cut) *definition {
 	d, conditions := &definition{form: c.form}, []string{"false"}
 	for _, e := range enginesAmong(cuts) {
 		if o, overlaps := overlapOf(c, e); overlaps {
-			conditions = append(conditions, "imported IN ("+d.pairs(o, "h.global_seq")+")")
+			conditions = append(conditions, "imported IN ("+d.pairs(o, "h.global_seq", 1)+")")
 		}
 	}
 	d.text = createMacro + c.of.prefix + repeatedMacro + "(imported) AS (" + strings.Join(conditions, " OR ") + ")"
 	return d
 }
 
+// alikeByAccountsMax is how many equal trades of one second their accounts tell apart.
+const alikeByAccountsMax = 100
+
 // copies defines copiesMacro.
 func (o overlap) copies() *definition {
 	const selected = `h.*, e.global_seq AS engine_seq, e.taker_side AS own_side,
 		e.maker_id AS own_maker_id, e.maker_account_text AS own_maker_label, e.taker_id AS own_taker_id, e.taker_account_text AS own_taker_label`
 	d := &definition{form: o.engine.form}
-	d.text = fmt.Sprintf("%s() AS TABLE SELECT DISTINCT ON (engine_seq) * FROM (%s) ORDER BY engine_seq, global_seq", createMacro+o.engine.of.prefix+copiesMacro, d.pairs(o, selected))
+	d.text = createMacro + o.engine.of.prefix + copiesMacro + "() AS TABLE " + d.pairs(o, selected, alikeByAccountsMax)
 	return d
 }

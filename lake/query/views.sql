@@ -30,6 +30,10 @@ CREATE OR REPLACE TEMP MACRO find_order(id) AS TABLE
 WITH found AS (
   SELECT 'order_id' AS id_kind, {{template "ids of an order" .}}, instrument, time FROM temp.main.stored_order_events
   WHERE order_id = id_number(id){{if .Foreign}} OR order_text = CAST(id AS VARCHAR){{end}}
+{{- if and .Foreign (or .OfImports .Borrows)}}
+  UNION ALL -- a file names its orders only in trades
+  SELECT 'order_id', {{template "ids of an order" .}}, instrument, time FROM internal_signed_sides() WHERE order_id = id_number(id) OR order_text = CAST(id AS VARCHAR)
+{{- end}}
   UNION ALL
   SELECT 'client_order_id', {{template "ids of an order" .}}, instrument, time FROM temp.main.stored_order_events
   WHERE is_client_id(client_order_id, id){{if .Foreign}} OR client_order_text = CAST(id AS VARCHAR){{end}}
