@@ -7,9 +7,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
+	"github.com/countinghouse/countinghouse/lake/laketest"
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/record/imports"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
+	"github.com/countinghouse/countinghouse/storagenode/clusters"
 )
 
 func TestAMarketOfTwoEnginesStaysApartFromItsHistory(t *testing.T) {
@@ -158,11 +162,11 @@ func TestAccountsTellEqualTradesWithoutIDsApart(t *testing.T) {
 	between := func(id, maker, taker int) string {
 		return fmt.Sprintf("%s%d, 'makerAccount': %d, 'takerAccount': %d", sharedTrade, id, maker, taker)
 	}
-	history.send(between(0, 2, 3)+", 'takerFee': '1'", between(0, 2, 3)+", 'takerFee': '2'", between(0, 3, 1)+", 'takerFee': '3', 'makerFee': '4'")
-	spot.send(between(1, 3, 1), between(2, 2, 3), between(3, 2, 3))
+	history.send(between(0, 2, 3)+", 'takerFee': '1'", between(0, 2, 3)+", 'takerFee': '2'", between(0, 3, 2)+", 'takerFee': '3', 'makerFee': '4'")
+	spot.send(between(1, 3, 2), between(2, 2, 3), between(3, 2, 3))
 	both, _ := commonView(t, history.entry, spot.entry)
 	replies{
-		"select taker_account, taker_fee::int, coalesce(maker_fee::int, 0) from trades order by global_seq": "1 3 4; 3 1 0; 3 2 0",
+		"select taker_account, taker_fee::int, coalesce(maker_fee::int, 0) from trades order by global_seq": "2 3 4; 3 1 0; 3 2 0",
 	}.check(t, "a continued market", both)
 }
 
@@ -181,4 +185,25 @@ func TestAnImportedOrderIsFoundInTheEnginesTerms(t *testing.T) {
 		"select count(*) from audit_trail join instruments using (cluster, instrument) where order_id = 70": "1",
 		"select count(*) from instruments where cluster = 'history'":                                        "0",
 	}.check(t, "a continued market", both)
+}
+
+func TestATradeOfOurExchangeCountsOnceBesideItsCopy(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	v := openOwnVenue(1)
+	terms := &v.terms[2]
+	for account, side := range []record.Side{record.Buy, record.Sell} {
+		v.Submit(v.tick(), &core.NewOrder{Instrument: terms.Symbol, Account: uint64(account + 1), Side: side, Offset: record.Open, Price: middleOf(terms), Volume: 2})
+	}
+	shards := laketest.StartShards(t, 1)
+	shards.Store(t, v.memory.Records())
+	own := clusters.Cluster{Name: "own", Lake: exported(t, shards, t.TempDir()).Root()}
+	alone, _ := commonView(t, own)
+	traded := firstText(t.Context(), alone, nil, `select concat('"tradeId": ', trade_id, ', "price": "', price, '"') from trades`)
+
+	history := openStore(t, "history")
+	history.now, history.instrument = v.now.UnixNano(), terms.Symbol.String()
+	history.send("trade 'quantity': '2', "+traded, "trade 'quantity': '3', "+traded)
+	both, _ := commonView(t, history.entry, own)
+	replies{"select cluster, quantity::int from trades order by 1": "history 3; own 2"}.check(t, "our exchange", both)
 }

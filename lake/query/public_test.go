@@ -24,20 +24,21 @@ import (
 
 // store is a writer with its shards and its lake.
 type store struct {
-	t        *testing.T
-	engine   pb.SidecarServer
-	sequence uint64
-	name     string // of the engine; empty for none
-	now      int64  // the time of what it sends; 0 for the present
-	entry    clusters.Cluster
-	shards   *client.Client
-	lake     *warehouse.Lake
+	t          *testing.T
+	engine     pb.SidecarServer
+	sequence   uint64
+	name       string // of the engine; empty for none
+	instrument string // of its events
+	now        int64  // the time of what it sends; 0 for the present
+	entry      clusters.Cluster
+	shards     *client.Client
+	lake       *warehouse.Lake
 }
 
 func openStore(t *testing.T, name string) *store {
 	w := must(writer.Open(t.Context(), writer.Options{Dir: t.TempDir(), BacklogBytes: 35 << 20}))
 	t.Cleanup(func() { w.Close() })
-	s := &store{t: t, engine: sidecar.Publisher(w), entry: clusters.Cluster{Name: name, Shards: w.Shards(), Lake: t.TempDir()}}
+	s := &store{t: t, instrument: "A", engine: sidecar.Publisher(w), entry: clusters.Cluster{Name: name, Shards: w.Shards(), Lake: t.TempDir()}}
 	s.shards, s.lake = must(client.New(must(client.LoadMap(w.Shards())), client.Options{})), must(warehouse.Open(t.Context(), s.entry.Lake, warehouse.Options{}))
 	t.Cleanup(func() { s.shards.Close() })
 	return s
@@ -49,7 +50,7 @@ func (s *store) send(events ...string) {
 	request := &pb.PublishRequest{Engine: s.name, Durable: true}
 	for _, text := range events {
 		kind, body, _ := strings.Cut(strings.ReplaceAll(text, "'", `"`), " ")
-		instrument := `"instrument": "A", `
+		instrument := `"instrument": "` + s.instrument + `", `
 		if strings.Contains("deposit withdrawal balance accountOpened", kind) {
 			instrument = ""
 		}

@@ -19,7 +19,7 @@ CREATE OR REPLACE TEMP MACRO internal_account_text(id) AS
 
 -- The imported copies, in the roles of the engine's. The accounts say whether the roles are flipped. Where they do not, a trade
 -- without a taker has its buyer as the maker. A side for which the engine has another account lends nothing. Package feed has the same rules.
--- Of equal trades without ids, those whose accounts fit are paired in their order; see imports.SecondOf.
+-- Of equal trades without ids, those whose accounts and sides fit are paired in their order; see imports.SecondOf.
 CREATE OR REPLACE TEMP MACRO internal_lent() AS TABLE
 SELECT DISTINCT ON (engine_seq) engine_seq, fields, CASE WHEN NOT is_flipped THEN taker_side WHEN taker_side = 'buy' THEN 'sell' WHEN taker_side IS NOT NULL THEN 'buy' END AS taker_side
 {{- range $own := .Roles}}{{$other := $.OtherRole $own}}{{range $column := $.LentColumns}},
@@ -28,7 +28,8 @@ SELECT DISTINCT ON (engine_seq) engine_seq, fields, CASE WHEN NOT is_flipped THE
 FROM (
   SELECT *, (maker_is_maker OR taker_is_taker) IS TRUE AS is_straight, (maker_is_taker OR taker_is_maker) IS TRUE AS is_crossed,
          if(is_straight <> is_crossed, is_crossed, concat(taker_side, own_side) IN ('nonebuy', 'buynone')) AS is_flipped,
-         if(is_flipped, maker_is_taker, maker_is_maker) IS FALSE AS is_other_maker, if(is_flipped, taker_is_maker, taker_is_taker) IS FALSE AS is_other_taker
+         if(is_flipped, maker_is_taker, maker_is_maker) IS FALSE AS is_other_maker, if(is_flipped, taker_is_maker, taker_is_taker) IS FALSE AS is_other_taker,
+         ((taker_side = 'buy') = (own_side = 'buy')) IS NOT DISTINCT FROM is_flipped AS has_other_buyer
   FROM ( -- null if one of two accounts is missing, or if nothing links the number of one to the text of the other
     SELECT *{{range $own := .Roles}}{{range $.Roles}}, coalesce(own_{{$own}}_number = {{.}}_number, own_{{$own}}_text = {{.}}_text) AS {{$own}}_is_{{.}}{{end}}{{end}} FROM (
       SELECT *{{range .Roles}}, internal_account_number({{.}}_id) AS {{.}}_number, internal_account_text({{.}}_id) AS {{.}}_text,
@@ -36,7 +37,7 @@ FROM (
       FROM internal_copies()
     )
   )
-) WHERE is_by_second IS NULL OR NOT (is_other_maker OR is_other_taker)
+) WHERE is_by_second IS NULL OR NOT (is_other_maker OR is_other_taker OR has_other_buyer)
 WINDOW h AS (PARTITION BY engine_seq, is_by_second), e AS (PARTITION BY global_seq, is_by_second)
 QUALIFY is_by_second IS NULL OR row_number() OVER (h ORDER BY global_seq) - greatest(count(*) OVER h - count(*) OVER e, 0) = row_number() OVER (e ORDER BY engine_seq)
 ORDER BY engine_seq, is_by_second NULLS FIRST, global_seq;

@@ -75,7 +75,7 @@ func TestAFileIsRefusedIfReadersWouldNotKnowTheEnginesTrade(t *testing.T) {
 		j := newJob(&flags{engine: "history", ownVenue: true}, nil)
 		m := j.market("A")
 		j.series, m.rows = []*series{{file: "old.csv"}}, 2
-		m.live.add(trade("7", 5, 0, "", ""), "", []string{"al", "8"}, nil)
+		m.live.add(trade("7", 5, 0, "", ""), "", []string{"al", "8"}, []string{"", ""})
 		m.live.compare(row{Trade: trade("1", 9, -2*time.Hour, "", "")})
 		m.live.compare(row{Trade: last})
 		if got := fmt.Sprint(m.live.isShared, j.checkLive(m)); !strings.Contains(got, want) {
