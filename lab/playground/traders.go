@@ -78,7 +78,7 @@ func (t *syntheticTraders) step(context.Context) error {
 
 // begin sends orders until there are some on both sides of every book.
 func (t *syntheticTraders) begin(ctx context.Context, terms []order.Instrument, rate float64) (err error) {
-	t.Player, err = player.New(synthetic.Config{Seed: rand.Uint64(), Events: 1 << 62, Rate: rate, Accounts: accounts}, terms,
+	t.Player, err = player.New(synthetic.Config{Seed: rand.Uint64(), Events: 1 << 62, Rate: rate, Accounts: accounts, KeepsSides: true}, terms,
 		func(i int) float64 { return 1 / float64(i+1) })
 	if err != nil {
 		return err

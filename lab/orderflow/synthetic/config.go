@@ -21,6 +21,8 @@ type Config struct {
 	Rate        float64
 	Instruments []Instrument
 	Accounts    int // the flow uses accounts 1 … Accounts
+	// KeepsSides refills a side of a book before it can run empty. Otherwise an order far from the market is filled now and then.
+	KeepsSides bool
 }
 
 const (
@@ -64,6 +66,8 @@ const (
 	// liveOrdersLow is the size of a thin book. Below it the generator submits resting
 	// orders.
 	liveOrdersLow = 60
+	// sideLotsMax bounds the lots that Config.KeepsSides asks for. Fewer than one order in a thousand is larger.
+	sideLotsMax = 100
 
 	branching      = 0.6  // average number of events that an event triggers
 	kernelSeconds  = 0.05 // time constant of this effect

@@ -1,6 +1,7 @@
 package synthetic
 
 import (
+	"cmp"
 	"math"
 	"math/rand/v2"
 
@@ -130,10 +131,13 @@ func (m *market) wander(rng *rand.Rand) {
 // draw chooses the kind of the event.
 func (g *Generator) draw(e *orderflow.Event, m *market) {
 	live := len(g.shadow.live[e.Instrument])
-	u := g.rng.IntN(100)
+	u, thin := g.rng.IntN(100), g.thinSide(e.Instrument)
 	switch {
 	case live > liveOrdersMax:
 		g.cancel(e, m)
+	case thin != 0:
+		e.Side = thin
+		g.place(e, m)
 	case live < liveOrdersLow:
 		g.place(e, m)
 	case u < percentCancel:
@@ -153,16 +157,35 @@ func (g *Generator) draw(e *orderflow.Event, m *market) {
 	}
 }
 
-// order sets the fields that all orders have: ID, account, side, offset and size.
+// thinSide returns a side that one event could empty, if Config.KeepsSides forbids that. Otherwise it returns 0.
+func (g *Generator) thinSide(market int32) record.Side {
+	if !g.config.KeepsSides {
+		return 0
+	}
+	largest := min(g.markets[market].MaxOrderVolume, sideLotsMax)
+	for _, side := range []record.Side{record.Buy, record.Sell} {
+		if !g.shadow.hasMore(market, side, largest) {
+			return side
+		}
+	}
+	return 0
+}
+
+// side favours the side that moves the price to the reference.
+func (g *Generator) side(m *market) record.Side {
+	tilt := 0.5 + pullPerTick*(m.value-m.middle())
+	if g.rng.Float64() < min(max(tilt, 0.1), 0.9) {
+		return record.Buy
+	}
+	return record.Sell
+}
+
+// order sets the fields that all orders have: ID, account, offset, size, and the side unless it is set.
 func (g *Generator) order(e *orderflow.Event, m *market) {
 	g.lastID++
 	e.Kind, e.Order, e.OrderKind, e.TimeInForce = orderflow.Submit, g.lastID, record.Limit, record.GFD
 	e.Account = 1 + g.zipf.Uint64()
-	e.Side = record.Sell
-	tilt := 0.5 + pullPerTick*(m.value-m.middle())
-	if g.rng.Float64() < min(max(tilt, 0.1), 0.9) {
-		e.Side = record.Buy
-	}
+	e.Side = cmp.Or(e.Side, g.side(m))
 	e.Volume = min(g.size(), m.MaxOrderVolume)
 	e.Offset = record.Open
 	closable := g.shadow.holding(e.Account, e.Instrument).closable(e.Side)

@@ -229,6 +229,31 @@ func TestManySeeds(t *testing.T) {
 	}
 }
 
+// Without KeepsSides, about every tenth of these flows empties a side.
+func TestKeptSidesNeverRunEmpty(t *testing.T) {
+	const opening = 500
+	for seed := range uint64(60) {
+		c := testConfig(seed, 4000)
+		c.KeepsSides = true
+		g, err := New(c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		f := newFloor(t, g)
+		for i := range c.Events {
+			var e orderflow.Event
+			if _, err := g.Next(&e); err != nil {
+				t.Fatal(err)
+			}
+			f.apply(&e)
+			book := f.books[e.Instrument]
+			if i > opening && min(book.Orders(record.Buy), book.Orders(record.Sell)) == 0 {
+				t.Fatalf("seed %d: event %d, %v, has emptied a side", seed, i, e)
+			}
+		}
+	}
+}
+
 func TestConfigIsChecked(t *testing.T) {
 	for want, change := range map[string]func(*Config){
 		"0 instruments": func(c *Config) { c.Instruments = nil },

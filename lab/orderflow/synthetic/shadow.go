@@ -48,6 +48,19 @@ func (s *shadow) holding(account uint64, market int32) *holding {
 	return h
 }
 
+// hasMore reports whether more than some lots rest on a side.
+func (s *shadow) hasMore(market int32, side record.Side, lots int64) bool {
+	for _, r := range s.live[market] {
+		if r.side == side {
+			lots -= r.remaining
+		}
+		if lots < 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // closable returns how many lots an account could close with an order on this side.
 func (h *holding) closable(side record.Side) int64 {
 	if side == record.Sell {
