@@ -73,7 +73,7 @@ func TestAMarketIsTheVenuesOwnOnlyIfAPersonSaysSoThroughASidecar(t *testing.T) {
 	const plain, named = ".csv|time,price,qty,id|170000000", ".csv|time,maker_account,taker_account,price,qty,id|170000000"
 	for _, c := range [][3]string{
 		{"A" + plain + "1,5,1,1", "--engine=history", "stay apart"},
-		{"A" + named + "2,al,bo,5,1,2", "", "stay apart"},
+		{"A" + named + "2,al,bo,5,1,2", "", "--engine history-other"},
 		{"A" + plain + "3,5,1,3", "--own-venue --merge", "your engine continues"},
 		{"A" + plain + "4,5,1,4", "", "--engine history-other"},
 		{"A" + named + "5,al,bo,5,1,5", "", "--engine history-other"},

@@ -136,8 +136,6 @@ func (j *job) endSeries(s *series, f *file) {
 	at, _ := slices.BinarySearchFunc(s.market.waiting, s, func(a, b *series) int { return cmp.Compare(a.claim.First, b.claim.First) })
 	s.market.waiting = slices.Insert(s.market.waiting, at, s)
 	s.market.times.cover(s.claim.span)
-	maker, taker, _, _ := s.opener.Details.Unpack()
-	s.market.hasAccounts = s.market.hasAccounts || maker.Account != "" && taker.Account != ""
 	s.market.lacksZone = s.market.lacksZone || f.LacksZone
 	s.market.isOfNoDump = s.market.isOfNoDump || f.Dump == ""
 }

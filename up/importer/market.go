@@ -43,7 +43,7 @@ type market struct {
 	tick, lot  decimal.Decimal
 	finestTick decimal.Decimal // replaces the stored tick if a price needs it
 
-	hasAccounts bool // a file names those of both sides
+	hasAccounts bool // a row names one
 	live        liveMarket
 	kept        []*entry // the ended imports of the market that stay
 
@@ -85,6 +85,7 @@ func (m *market) cover(times span) {
 
 func (m *market) note(t tradefile.Trade) {
 	m.rows++
+	m.hasAccounts = m.hasAccounts || t.Details.HasAccount()
 	m.priceDecimals, m.quantityDecimals = max(m.priceDecimals, t.Price.Scale), max(m.quantityDecimals, t.Quantity.Scale)
 	m.quantityDigits = max(m.quantityDigits, wholeDigits(t.Quantity))
 	if m.rows == 1 || isBelow(t.Price, m.low) {

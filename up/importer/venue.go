@@ -1,6 +1,7 @@
 package importer
 
 // A market's imports are all the venue's own, which its engine continues, or none is. Its last listing with fields says which.
+// Only such a market has accounts in the cluster history, because readers take those for the engine's.
 
 import (
 	"fmt"
@@ -26,8 +27,7 @@ func (j *job) isOwn(m *market) bool {
 
 // endsOwn reports whether a market is the venue's own after this run.
 func (j *job) endsOwn(m *market) bool {
-	isDisowned := len(m.kept) == 0 || j.otherVenue && m.rows > 0
-	return j.isOwn(m) || m.stored.isOwn && !isDisowned
+	return j.isOwn(m) || m.stored.isOwn && len(m.kept) > 0
 }
 
 // isOthers reports whether the files or the user say that a market is another venue's.
@@ -49,34 +49,38 @@ func (j *job) venueChanges() (all []*pb.Listing) {
 	return all
 }
 
-// checkMix refuses to change the venue of an import whose file is not named.
+// checkMix refuses to disown an import, and to adopt one whose file is not named.
 func (j *job) checkMix(m *market) error {
-	if j.endsOwn(m) == m.stored.isOwn || j.merge {
-		return nil
-	}
 	others := those(m.kept, func(e *entry) bool {
 		return !slices.ContainsFunc(j.files, func(f *file) bool { return f.digest == e.Digest })
 	})
+	isAdopted := j.endsOwn(m) && !m.stored.isOwn
 	switch {
-	case len(others) == 0:
-		return nil
-	case m.stored.isOwn:
-		return fmt.Errorf("import %d of %s has your own venue's %s. For another venue's trades, give --engine history-NAME. If that import is another venue's too, give --merge",
-			others[0].number, others[0].label(), m.name)
+	case j.endsOwn(m) && j.otherVenue:
+		return fmt.Errorf("import %d of %s has your own venue's %s. For another venue's trades, give --engine history-NAME. If that import is another venue's too, give --undo %s with its files",
+			m.kept[0].number, m.kept[0].label(), m.name, numbersOf(m.kept))
+	case isAdopted && len(others) > 0 && !j.merge:
+		return fmt.Errorf("import %d of %s has %s too, and your engine would continue both. If it is another venue's, give --undo %s, and then import it with --engine history-NAME. "+
+			"If it is your own venue's too, give --merge", others[0].number, others[0].label(), m.name, numbersOf(others))
 	}
-	return fmt.Errorf("import %d of %s has %s too, and your engine would continue both. If it is another venue's, give --undo %s, and then import it with --engine history-NAME. "+
-		"If it is your own venue's too, give --merge", others[0].number, others[0].label(), m.name, numbersOf(others))
+	return nil
 }
 
-// checkVenue asks before trades join a market of the venue's own. It also asks about accounts, because an engine may list their market later.
+// checkVenue asks before accounts come into history, or trades join a market of the venue's own.
 func (j *job) checkVenue(m *market) error {
-	seemsOwn := m.hasAccounts && j.mayBeOwn(m) && !j.dryRun
-	isContested := seemsOwn || m.live.cluster != "" || m.stored.isOwn
-	if m.added == 0 || !isContested || j.isOwn(m) || j.otherVenue {
-		return nil
-	}
+	hasStrangers := m.hasAccounts && j.engine == engine.ImportEngine && !j.dryRun && !j.endsOwn(m)
+	isContested := m.added > 0 && (m.live.cluster != "" || m.stored.isOwn) && !j.isOwn(m) && !j.otherVenue
+	meansThisCluster := j.replace || len(j.undo) > 0
 	apart := []string{"--engine", engine.ImportEngine + "-other"}
-	if j.replace || len(j.undo) > 0 { // they mean imports of this cluster
+	switch {
+	case hasStrangers && (j.otherVenue || meansThisCluster):
+		return fmt.Errorf("%s has accounts, and those of the cluster history count as your engine's. If they are, give --own-venue. "+
+			"Another venue's need --engine history-NAME; first take any earlier import of them back with --undo alone", m.name)
+	case !hasStrangers && !isContested:
+		return nil
+	case meansThisCluster && j.endsOwn(m):
+		return fmt.Errorf("the cluster history has your own venue's %s. If these trades are too, give --own-venue. Another venue's need --engine history-NAME", m.name)
+	case meansThisCluster:
 		apart = []string{"--own-venue=false"}
 	}
 	return &tradefile.Proposal{Questions: []tradefile.Question{{Text: "whose trades are these of " + m.name + "?", Answers: []tradefile.Answer{

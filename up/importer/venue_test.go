@@ -92,13 +92,32 @@ func TestAMarketsImportsAreOfOneVenue(t *testing.T) {
 		{"--own-venue", own, "give --undo 1, and then import it with --engine history-NAME"},
 		{"--own-venue", dump, continues},
 		{"--own-venue=false", own, "has your own venue's A"},
-		{"--own-venue=false", dump, apart},
-		{"--own-venue --undo 1", own, continues},
+		{"--own-venue=false --merge", dump, "give --undo 1"},
+		{"--own-venue=false --undo 1", dump, apart},
+		{"--own-venue --undo 2", own, continues},
 		{"", dump, "whose trades are these"},
-		{"--undo 2", dump, "b) --own-venue=false"},
-		{"--undo 2", "", "Took back 1 "},
+		{"--undo 3", dump, "b) --own-venue=false"},
+		{"--undo 3", "", "Took back 1 "},
 		{"", dump, apart},
 
 		{"--own-venue", "B.csv" + head + "1700000001,7,1,", continues},
+		{"--own-venue=false --replace", "B.csv" + head + "1700000001,7,1,", apart},
+	})
+}
+
+// SQL and lookups take an account of history for the engine's account of that number or name.
+func TestHistoryHasOnlyTheVenuesOwnAccounts(t *testing.T) {
+	const head, asks, refuses = "|time,price,qty,id,maker_account,taker_account|", "b) --engine history-other", "count as your engine's"
+	const both, late = "A.csv" + head + "1700000001,5,1,1,900,3", "B.csv" + head + "1700000001,5,1,1,,|1700000002,5,1,2,,3|1700000003,5,1,3,,"
+	takeSteps(t, startSidecar(t), []step{
+		{"--own-venue=false", both, refuses},
+		{"", late, asks},
+		{"--own-venue=false", late, refuses},
+		{"--columns ignore=maker_account+taker_account", late, "stay apart"},
+		{"--replace", late, refuses},
+		{"--replace --own-venue", late, "your engine continues"},
+		{"--own-venue=false --merge", "B.txt|time,price,qty,id|1700000009,5,1,9", "has your own venue's B"},
+		{"--replace --own-venue=false", late, "B has accounts"},
+		{"--replace --own-venue=false --columns ignore=maker_account+taker_account", late, "stay apart"},
 	})
 }

@@ -55,6 +55,15 @@ func (d Details) Unpack() (maker, taker Party, areBuyerAndSeller bool, fields re
 	return maker, taker, areBuyerAndSeller, record.OwnFields(rest)
 }
 
+// HasAccount reports whether either side has one.
+func (d Details) HasAccount() bool {
+	if d == "" { // as in most files
+		return false
+	}
+	maker, taker, _, _ := d.Unpack()
+	return maker.Account != "" || taker.Account != ""
+}
+
 // Pack is the inverse of Unpack.
 func Pack(maker, taker Party, areBuyerAndSeller bool, fields record.OwnFields) Details {
 	var who string
