@@ -22,6 +22,12 @@ func (c *cut) mayContinue() bool { return c.isOfImports() && c.facts.asSent }
 
 func (c *cut) isOfImports() bool { return c.of.entry != nil && c.of.entry.IsForImports() }
 
+// lacksOwnAccounts is true for history, which shows the engine's (see withLabels), and for other imports that name none.
+func (c *cut) lacksOwnAccounts() bool {
+	isTradesAccount := func(id idColumn) bool { return id.table == tables.Trades && id.kind() == accountID }
+	return c.mayRepeat() || c.isOfImports() && !c.facts.ids.used.some(isTradesAccount)
+}
+
 func enginesAmong(cuts []*cut) []*cut {
 	return slices.DeleteFunc(slices.Clone(cuts), func(c *cut) bool { return c.of.entry == nil || c.isOfImports() })
 }

@@ -155,6 +155,20 @@ func TestEveryViewHasWhatOnlyTheFileStates(t *testing.T) {
 	}.check(t, "a continued market", both)
 }
 
+func TestAnotherVenuesAccountIsNotFoundByTheEnginesName(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	spot, dump, other := openStore(t, "spot"), openStore(t, "history-dump"), openStore(t, "history-other")
+	spot.send(sharedTrade + "1, 'takerAccount': 7, 'takerAccountText': 'al'")
+	dump.send(sharedTrade + "2")
+	other.send(sharedTrade + "3, 'takerAccount': 7")
+	const byName = "select cluster from fills where account = 'al'"
+	withDump, _ := commonView(t, spot.entry, dump.entry)
+	replies{byName: "spot"}.check(t, "beside trades without accounts", withDump)
+	withOther, _ := commonView(t, spot.entry, other.entry)
+	replies{byName: "refused: Compare account_text", "select cluster from fills where account_text = 'al'": "spot"}.check(t, "beside another account 7", withOther)
+}
+
 func TestAccountsTellEqualTradesWithoutIDsApart(t *testing.T) {
 	long.Scenario(t)
 	t.Parallel()

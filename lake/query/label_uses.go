@@ -29,7 +29,7 @@ func (k comparisonCheck) byLabel(ctx context.Context, c comparison, text string)
 	}
 	found = slices.DeleteFunc(found, func(l label) bool { return l.text != text })
 	isText := k.shownForms(accountID).has(asText)
-	own := slices.DeleteFunc(slices.Clone(k.seen), (*cut).mayRepeat) // history shows the engine's numbers; see withLabels
+	own := slices.DeleteFunc(slices.Clone(k.seen), (*cut).lacksOwnAccounts)
 	isOneID := len(found) == 1 && len(own) == 1 && (own[0].ids.isLinked[accountID] || !own[0].ids.forms[accountID].has(asText))
 	switch {
 	case len(found) == 0 && isText:
