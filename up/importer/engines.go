@@ -46,12 +46,11 @@ type liveMarket struct {
 	byDigest    map[uint64][]*liveTrade // by the repeatDigest of each id, and by the secondDigest
 	names       map[string]bool         // of accounts
 
-	isShared bool          // a file has one of its trades by the id, or two of its names
-	differs  *row          // a new copy of one of its trades, with another side or other accounts
-	moved    *row          // a new trade with the id and the amounts of one at another time
-	movedBy  time.Duration // that far away
-	alone    span          // the times of the new trades that it lacks
-	lacksID  bool          // one of those has none
+	differs *row          // a new copy of one of its trades, with another side or other accounts
+	moved   *row          // a new trade with the id and the amounts of one at another time
+	movedBy time.Duration // that far away
+	alone   span          // the times of the new trades that it lacks
+	lacksID bool          // one of those has none
 }
 
 type liveTrade struct {
@@ -178,13 +177,13 @@ func (l *liveMarket) add(t tradefile.Trade, label string, accountTexts, accounts
 	}
 }
 
-// compare takes each trade that history has after this run.
-func (l *liveMarket) compare(r row) {
+// compare takes each trade that history has after this run. It is the venue's own if the engine has it by its id, or both of its accounts by their names.
+func (l *liveMarket) compare(r row) (isOwn bool) {
 	if l.trades == nil {
-		return
+		return false
 	}
 	maker, taker, _, _ := r.Details.Unpack()
-	l.isShared = l.isShared || l.names[maker.Account] && l.names[taker.Account]
+	isOwn = l.names[maker.Account] && l.names[taker.Account]
 	var isKnown, agrees bool
 	var away time.Duration
 	for _, t := range l.byDigest[secondDigest(r.Trade)] {
@@ -199,20 +198,21 @@ func (l *liveMarket) compare(r row) {
 		away = time.Duration(r.Time - t.time).Abs()
 		if away < imports.ClockSlack {
 			t.isInFiles, isKnown, agrees = true, true, agrees || !t.contradicts(r)
-			l.isShared = true
+			isOwn = isOwn || !t.contradicts(r)
 		}
 	}
 	if isKnown && !agrees && r.series != inStore && l.differs == nil {
 		l.differs = new(r)
 	}
 	if isKnown || r.series == inStore {
-		return
+		return isOwn
 	}
 	l.alone.cover(span{r.Time, r.Time})
 	l.lacksID = l.lacksID || r.ID == ""
 	if away != 0 && l.moved == nil {
 		l.moved, l.movedBy = new(r), away
 	}
+	return isOwn
 }
 
 // checkLive refuses new trades that may be the engine's, in a form that would count twice, or that contradicts the engine.

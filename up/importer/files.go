@@ -136,6 +136,7 @@ func (j *job) endSeries(s *series, f *file) {
 	at, _ := slices.BinarySearchFunc(s.market.waiting, s, func(a, b *series) int { return cmp.Compare(a.claim.First, b.claim.First) })
 	s.market.waiting = slices.Insert(s.market.waiting, at, s)
 	s.market.times.cover(s.claim.span)
+	s.market.unproven[s.digest] = true
 	s.market.lacksZone = s.market.lacksZone || f.LacksZone
 	s.market.isOfNoDump = s.market.isOfNoDump || f.Dump == ""
 }

@@ -136,6 +136,7 @@ func (j *job) market(name string) *market {
 	if m == nil {
 		m = &market{name: strings.Clone(name), index: int32(len(j.markets))}
 		m.byFirst, m.byShiftedLast = make(map[int64][]owner), make(map[int64]owner)
+		m.unproven = make(map[uint64]bool)
 		j.named[m.name], j.markets = m, append(j.markets, m)
 	}
 	return m
@@ -190,7 +191,10 @@ func (j *job) check(ctx context.Context) error {
 func (j *job) count(in *instant) error {
 	in.market.ids.note(in)
 	for _, r := range in.trades {
-		in.market.live.compare(r)
+		isOwn := in.market.live.compare(r)
+		if isOwn {
+			delete(in.market.unproven, r.origin.file)
+		}
 	}
 	for _, r := range in.busts {
 		in.market.bustedDigits = max(in.market.bustedDigits, wholeDigits(r.Price))

@@ -43,7 +43,8 @@ type market struct {
 	tick, lot  decimal.Decimal
 	finestTick decimal.Decimal // replaces the stored tick if a price needs it
 
-	hasAccounts bool // a row names one
+	hasAccounts bool            // a row names one
+	unproven    map[uint64]bool // the digests of its files that nothing shows to be the venue's own
 	live        liveMarket
 	kept        []*entry // the ended imports of the market that stay
 

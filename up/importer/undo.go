@@ -59,6 +59,7 @@ func (j *job) chooseReplaced() error {
 			return fmt.Errorf("%s: %w", f.Name, err)
 		}
 		j.undone = append(j.undone, earlier...)
+		j.inheritVenue(f, earlier)
 	}
 	if len(j.undone) == 0 {
 		return errors.New("--replace finds no earlier import with this file's name and trades: look for its number with --list, and give --undo NUMBER instead, or neither flag if it is undone")

@@ -20,9 +20,20 @@ func (j *job) mayBeOwn(m *market) bool {
 	return j.engine == engine.ImportEngine && m.rows > 0 && (isOpen || j.ownVenue)
 }
 
-// isOwn reports whether the engine or the user says that a market is the venue's own, which its engine continues.
+// inheritVenue takes a file for the venue's own in the markets where the imports that it replaces are.
+func (j *job) inheritVenue(f *file, replaced []*entry) {
+	for _, e := range replaced {
+		for _, c := range e.Claims {
+			if m := j.named[c.Instrument]; m != nil && j.terms[m.name].isOwn {
+				delete(m.unproven, f.digest)
+			}
+		}
+	}
+}
+
+// isOwn reports whether the user says, or each file shows, that a market is the venue's own, which its engine continues.
 func (j *job) isOwn(m *market) bool {
-	return j.mayBeOwn(m) && (j.ownVenue || m.live.isShared)
+	return j.mayBeOwn(m) && (j.ownVenue || len(m.unproven) == 0)
 }
 
 // endsOwn reports whether a market is the venue's own after this run.
@@ -57,7 +68,7 @@ func (j *job) checkMix(m *market) error {
 	isAdopted := j.endsOwn(m) && !m.stored.isOwn
 	switch {
 	case j.endsOwn(m) && j.otherVenue:
-		return fmt.Errorf("import %d of %s has your own venue's %s. For another venue's trades, give --engine history-NAME. If that import is another venue's too, give --undo %s with its files",
+		return fmt.Errorf("import %d of %s has your own venue's %s. For another venue's trades, give --engine history-NAME. If that import is another venue's too, first take it back with --undo %s",
 			m.kept[0].number, m.kept[0].label(), m.name, numbersOf(m.kept))
 	case isAdopted && len(others) > 0 && !j.merge:
 		return fmt.Errorf("import %d of %s has %s too, and your engine would continue both. If it is another venue's, give --undo %s, and then import it with --engine history-NAME. "+
@@ -69,7 +80,9 @@ func (j *job) checkMix(m *market) error {
 // checkVenue asks before accounts come into history, or trades join a market of the venue's own.
 func (j *job) checkVenue(m *market) error {
 	hasStrangers := m.hasAccounts && j.engine == engine.ImportEngine && !j.dryRun && !j.endsOwn(m)
-	isContested := m.added > 0 && (m.live.cluster != "" || m.stored.isOwn) && !j.isOwn(m) && !j.otherVenue
+	joinsKnown := m.added > 0 && (m.live.cluster != "" || m.stored.isOwn)
+	isDisowned := m.stored.isOwn && !j.endsOwn(m)
+	isContested := (joinsKnown || isDisowned) && !j.isOwn(m) && !j.otherVenue
 	meansThisCluster := j.replace || len(j.undo) > 0
 	apart := []string{"--engine", engine.ImportEngine + "-other"}
 	switch {

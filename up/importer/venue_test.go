@@ -62,6 +62,7 @@ func TestAFileIsRefusedIfReadersWouldNotKnowTheEnginesTrade(t *testing.T) {
 	}
 	for last, want := range map[tradefile.Trade]string{
 		trade("7", 5, -20*time.Second, "", ""):      "true <nil>",
+		trade("7", 5, -20*time.Second, "1", "2"):    "false old.csv",
 		trade("", 5, -400*time.Millisecond, "", ""): "false <nil>",
 		trade("6", 5, -time.Hour, "al", "al"):       "true <nil>",
 		trade("6", 5, -time.Hour, "al", "8"):        "false <nil>",
@@ -77,8 +78,8 @@ func TestAFileIsRefusedIfReadersWouldNotKnowTheEnginesTrade(t *testing.T) {
 		j.series, m.rows = []*series{{file: "old.csv"}}, 2
 		m.live.add(trade("7", 5, 0, "", ""), "", []string{"al", "8"}, []string{"", ""})
 		m.live.compare(row{Trade: trade("1", 9, -2*time.Hour, "", "")})
-		m.live.compare(row{Trade: last})
-		if got := fmt.Sprint(m.live.isShared, j.checkLive(m)); !strings.Contains(got, want) {
+		isOwn := m.live.compare(row{Trade: last})
+		if got := fmt.Sprint(isOwn, j.checkLive(m)); !strings.Contains(got, want) {
 			t.Errorf("%+v: %s", last, got)
 		}
 	}
@@ -92,7 +93,7 @@ func TestAMarketsImportsAreOfOneVenue(t *testing.T) {
 		{"--own-venue", own, "give --undo 1, and then import it with --engine history-NAME"},
 		{"--own-venue", dump, continues},
 		{"--own-venue=false", own, "has your own venue's A"},
-		{"--own-venue=false --merge", dump, "give --undo 1"},
+		{"--own-venue=false --merge", dump, "take it back with --undo 1"},
 		{"--own-venue=false --undo 1", dump, apart},
 		{"--own-venue --undo 2", own, continues},
 		{"", dump, "whose trades are these"},
@@ -101,6 +102,7 @@ func TestAMarketsImportsAreOfOneVenue(t *testing.T) {
 		{"", dump, apart},
 
 		{"--own-venue", "B.csv" + head + "1700000001,7,1,", continues},
+		{"--undo 5", "B.csv" + head + "1700000001,7,1,", "whose trades are these"},
 		{"--own-venue=false --replace", "B.csv" + head + "1700000001,7,1,", apart},
 	})
 }
@@ -116,6 +118,8 @@ func TestHistoryHasOnlyTheVenuesOwnAccounts(t *testing.T) {
 		{"--columns ignore=maker_account+taker_account", late, "stay apart"},
 		{"--replace", late, refuses},
 		{"--replace --own-venue", late, "your engine continues"},
+		{"--replace", late + "|1700000004,5,1,4,,", "your engine continues"},
+		{"--replace", late, "your engine continues"},
 		{"--own-venue=false --merge", "B.txt|time,price,qty,id|1700000009,5,1,9", "has your own venue's B"},
 		{"--replace --own-venue=false", late, "B has accounts"},
 		{"--replace --own-venue=false --columns ignore=maker_account+taker_account", late, "stay apart"},

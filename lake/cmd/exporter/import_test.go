@@ -113,6 +113,9 @@ func (r importRig) besideAnEngine() {
 	own := filepath.Join(r.TempDir(), "own.csv")
 	check(r.T, os.WriteFile(own, []byte("id,time (UTC),price,qty,buyer_account\n9,2025-01-02 09:00,9,2,al\n1,2025-01-02 12:00,1,1,al\n2,2025-01-02 13:00,2,1,bo\n"), 0o600))
 	r.fails("--own-venue", "import", "--dir", dir, "--instrument", "A", "--only", "id=9", own)
+	strangers := filepath.Join(r.TempDir(), "strangers.csv")
+	check(r.T, os.WriteFile(strangers, []byte("id,time (UTC),price,qty,buyer_account\n800,2024-12-01 09:00,9,2,al\n"), 0o600))
+	r.fails("whose trades are these", "import", "--dir", dir, "--instrument", "A", own, strangers)
 	check(r.T, r.command("countinghouse", "import", "--dir", dir, "--instrument", "A", own).Run())
 	r.fails("--own-venue", "import", "--dir", dir, "--instrument", "A", r.trades(1))
 	publish(2, "13:00:20.25", "")
@@ -135,7 +138,8 @@ func (r importRig) besideAnEngine() {
 	r.fails("Check --time-zone", append(save(texts), "--time-zone", "-08:00")...)
 	r.fails("would count twice", append(save("x-3,2025-01-02 14:00,3,1,cy,,"), "--time-zone", "UTC")...)
 	check(r.T, os.WriteFile(own, []byte("id,time (UTC),price,qty,taker_side\nt-3,2025-01-02 14:00,3,1,sell"), 0o600))
-	r.fails("another side or other accounts", "import", "--dir", dir, "--instrument", "A", own)
+	r.fails("whose trades are these", "import", "--dir", dir, "--instrument", "A", own)
+	r.fails("another side or other accounts", "import", "--dir", dir, "--instrument", "A", "--own-venue", own)
 	for range 2 {
 		check(r.T, r.command("countinghouse", append(save(texts), "--time-zone", "UTC")...).Run())
 	}
