@@ -229,7 +229,7 @@ func TestManySeeds(t *testing.T) {
 	}
 }
 
-// Without KeepsSides, about every tenth of these flows empties a side.
+// Without KeepsSides, some of these flows empty a side.
 func TestKeptSidesNeverRunEmpty(t *testing.T) {
 	const opening = 500
 	for seed := range uint64(60) {
