@@ -45,6 +45,7 @@ type liveMarket struct {
 	trades      []*liveTrade
 	byDigest    map[uint64][]*liveTrade // by the repeatDigest of each id, and by the secondDigest
 	names       map[string]bool         // of accounts
+	times       span                    // of the trades
 
 	differs *row          // a new copy of one of its trades, with another side or other accounts
 	moved   *row          // a new trade with the id and the amounts of one at another time
@@ -166,6 +167,7 @@ func (l *liveMarket) add(t tradefile.Trade, label string, accountTexts, accounts
 	}
 	own.maker, own.taker = kept(0), kept(1)
 	l.trades = append(l.trades, own)
+	l.times.cover(span{t.Time, t.Time})
 	for _, digest := range slices.Compact([]uint64{secondDigest(t), repeatDigest(t), repeatDigest(labelled)}) {
 		l.byDigest[digest] = append(l.byDigest[digest], own)
 	}
@@ -177,13 +179,20 @@ func (l *liveMarket) add(t tradefile.Trade, label string, accountTexts, accounts
 	}
 }
 
-// compare takes each trade that history has after this run. It is the venue's own if the engine has it by its id, or both of its accounts by their names.
+// continues reports whether a trade precedes all of the engine's, and is between accounts that the engine has by name.
+func (l *liveMarket) continues(t tradefile.Trade) bool {
+	if t.Time >= l.times.First {
+		return false
+	}
+	maker, taker, _, _ := t.Details.Unpack()
+	return l.names[maker.Account] && l.names[taker.Account]
+}
+
+// compare takes each trade that history has after this run. It is the venue's own if the engine has it by its id.
 func (l *liveMarket) compare(r row) (isOwn bool) {
 	if l.trades == nil {
 		return false
 	}
-	maker, taker, _, _ := r.Details.Unpack()
-	isOwn = l.names[maker.Account] && l.names[taker.Account]
 	var isKnown, agrees bool
 	var away time.Duration
 	for _, t := range l.byDigest[secondDigest(r.Trade)] {

@@ -190,12 +190,7 @@ func (j *job) check(ctx context.Context) error {
 
 func (j *job) count(in *instant) error {
 	in.market.ids.note(in)
-	for _, r := range in.trades {
-		isOwn := in.market.live.compare(r)
-		if isOwn {
-			delete(in.market.unproven, r.origin.file)
-		}
-	}
+	j.compareLive(in)
 	for _, r := range in.busts {
 		in.market.bustedDigits = max(in.market.bustedDigits, wholeDigits(r.Price))
 	}

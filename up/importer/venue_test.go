@@ -1,11 +1,14 @@
 package importer
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/record/decimal"
 	"github.com/countinghouse/countinghouse/up/tradefile"
 )
@@ -64,8 +67,7 @@ func TestAFileIsRefusedIfReadersWouldNotKnowTheEnginesTrade(t *testing.T) {
 		trade("7", 5, -20*time.Second, "", ""):      "true <nil>",
 		trade("7", 5, -20*time.Second, "1", "2"):    "false old.csv",
 		trade("", 5, -400*time.Millisecond, "", ""): "false <nil>",
-		trade("6", 5, -time.Hour, "al", "al"):       "true <nil>",
-		trade("6", 5, -time.Hour, "al", "8"):        "false <nil>",
+		trade("6", 5, -time.Hour, "al", "al"):       "false <nil>",
 		trade("6", 5, -2*time.Second, "", ""):       "false <nil>",
 		trade("7", 5, -5*time.Minute, "", ""):       "5m0s away",
 		trade("7", 5, 8*time.Hour, "", ""):          "8h0m0s away",
@@ -81,6 +83,35 @@ func TestAFileIsRefusedIfReadersWouldNotKnowTheEnginesTrade(t *testing.T) {
 		isOwn := m.live.compare(row{Trade: last})
 		if got := fmt.Sprint(isOwn, j.checkLive(m)); !strings.Contains(got, want) {
 			t.Errorf("%+v: %s", last, got)
+		}
+	}
+}
+
+// The engine's first trade is at 1700000100, and its accounts are al, bo, cy and 8. Another venue can have a cy too.
+func TestAFileWithOneDoubtfulTradeIsNotTakenForTheVenuesOwn(t *testing.T) {
+	const first = "time,price,qty,maker_account,taker_account\n1700000001,5,1,al,bo\n"
+	for second, isOwn := range map[string]bool{
+		"1700000002,6,1,cy,al":  true,
+		"1700000001,5,1,al,bo":  true,
+		"1700000002,6,1,zed,cy": false,
+		"1700000001,5,1,cy,zed": false,
+		"1700000002,6,1,al,8":   false,
+		"1700000002,6,1,al,":    false,
+		"1700000002,6,1,,":      false,
+		"1700000300,6,1,al,bo":  false,
+	} {
+		j := newJob(&flags{engine: "history", Instrument: "A"}, output.New(output.JSON, io.Discard, io.Discard))
+		t.Cleanup(j.sorter.close)
+		if err := j.readFile(t.Context(), "old.csv", strings.NewReader(first+second)); err != nil {
+			t.Fatal(err)
+		}
+		m := j.market("A")
+		m.live.add(tradefile.Trade{Time: 1700000100e9}, "", []string{"al", "bo"}, []string{"", ""})
+		m.live.add(tradefile.Trade{Time: 1700000101e9}, "", []string{"cy", "8"}, []string{"", ""})
+		err := j.check(t.Context())
+		_, asks := errors.AsType[*tradefile.Proposal](err)
+		if j.isOwn(m) != isOwn || asks == isOwn {
+			t.Errorf("with %s, the market is the venue's own: %t, %v", second, j.isOwn(m), err)
 		}
 	}
 }
