@@ -2,7 +2,6 @@ package tradefile
 
 import (
 	"cmp"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -99,8 +98,6 @@ var (
 	orderedDates = map[string][]string{"dmy": {"2/1/2006 ", "2-1-2006 ", "2/1/06 "}, "mdy": {"1/2/2006 ", "1-2-2006 ", "1/2/06 "}}
 	clocks       = []string{"15:04:05", "15:04", "3:04:05 PM", "3:04 PM"}
 	zones        = []string{"", "Z07:00", "Z0700", "Z07", " Z07:00", " Z0700", " GMTZ0700"}
-
-	unorderedDate = regexp.MustCompile(`^\d\d?[-/]\d\d?[-/]\d\d`)
 )
 
 // layoutOf returns "" if no layout fits.
@@ -108,7 +105,15 @@ func (r *reader) layoutOf(text string) string {
 	if _, err := time.Parse(time.RFC3339, text); err == nil { // Go reads this one quickly
 		return time.RFC3339
 	}
-	for _, day := range append(orderedDates[r.DateOrder], plainDates...) {
+	return cmp.Or(layoutAmong(orderedDates[r.DateOrder], text), layoutAmong(plainDates, text))
+}
+
+func needsDateOrder(text string) bool {
+	return layoutAmong(orderedDates["dmy"], text) != "" || layoutAmong(orderedDates["mdy"], text) != ""
+}
+
+func layoutAmong(days []string, text string) string {
+	for _, day := range days {
 		for _, clock := range clocks {
 			for _, zone := range zones {
 				if _, err := time.Parse(day+clock+zone, text); err == nil {
@@ -142,7 +147,7 @@ func (r *reader) parse(text string) time.Time {
 	}
 	switch {
 	case err == nil:
-	case r.DateOrder == "" && unorderedDate.MatchString(text):
+	case r.DateOrder == "" && needsDateOrder(text):
 		r.ask(moment, "has a date that can be read in two ways", give("the day is first", "--date-order", "dmy"), give("the month is first", "--date-order", "mdy"))
 		return anyDay
 	default:

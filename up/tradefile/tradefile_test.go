@@ -155,6 +155,10 @@ func TestWhatIsUnclearIsRefused(t *testing.T) {
 		{"time,price,qty,note\r" + strings.Repeat("1700000000,1,1,a\r", 900) + "1700000000,1,1,\xe9", "line 902 is not in UTF-8"},
 		{"[\n{\"time\": 1700000000,\n\"price\": \"\xa31\"}]", "line 3 is not in UTF-8"},
 		{"t\x00i\x00m\x00e\x00", "line 1 is not in UTF-8"},
+		{"\xff\xfe" + wide("time,price,qty,symbol\n1700000000,1,1,A") + "\x00\xd8" + wide("\n"), "line 2 is not in UTF-16"},
+		{"\xfe\xff\x00" + wide("time,price,qty,symbol\n1700000000,1,1,A"), "line 2 is not in UTF-16"},
+		{"time,price,qty\n01/02/2024 - 13:00,1,1", "[--time-format PATTERN]"},
+		{"time,price,qty\n13-01-24 13:00,1,1", "[--time-format PATTERN]"},
 		{`{"time": 1700000000, "price": 1, "qty": 1}` + "\n{\"time\"", "line 2 is not one whole JSON object"},
 	} {
 		if _, err := rowsOf("btc-eur.csv", strings.NewReader(c[0]), Options{Zone: berlin(t), FromName: true}); err == nil || !strings.Contains(err.Error(), c[1]) {
@@ -165,6 +169,9 @@ func TestWhatIsUnclearIsRefused(t *testing.T) {
 		t.Errorf("no instrument: %v", err)
 	}
 }
+
+// wide spells ASCII in UTF-16, with the low byte first.
+func wide(text string) string { return strings.Join(strings.Split(text, ""), "\x00") + "\x00" }
 
 func TestAnArchiveGivesAllItsTables(t *testing.T) {
 	var packed bytes.Buffer

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"errors"
@@ -59,15 +60,24 @@ func (e EncodingError) Error() string {
 }
 
 // decode returns the text in UTF-8. A nil Encoding lets any bytes pass.
-func (e *Encoding) decode(r io.Reader) io.Reader {
+func (e *Encoding) decode(r *bufio.Reader) io.Reader {
 	decoder, check := transform.Transformer(transform.Nop), transform.Transformer(transform.Nop)
 	if e != nil {
-		check = &textCheck{Encoding: *e}
+		check = &textCheck{Encoding: e.orMarked(r)}
 	}
 	if e != nil && e.other != nil {
 		decoder = e.other.NewDecoder()
 	}
 	return transform.NewReader(r, transform.Chain(unicode.BOMOverride(decoder), check))
+}
+
+// orMarked returns the encoding by which a file is checked. BOMOverride does not say that it has chosen UTF-16.
+func (e *Encoding) orMarked(r *bufio.Reader) Encoding {
+	mark, _ := r.Peek(2) // the next read fails again
+	if string(mark) == "\xff\xfe" || string(mark) == "\xfe\xff" {
+		return Encoding{"UTF-16", unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM)}
+	}
+	return *e
 }
 
 // textCheck copies decoded text, and fails at the first byte that is none.

@@ -85,7 +85,10 @@ func textOf(r io.Reader, e *Encoding) (io.Reader, error) {
 		return e.decode(b), nil
 	}
 	plain, err := gzip.NewReader(b)
-	return e.decode(plain), err
+	if err != nil {
+		return nil, err
+	}
+	return e.decode(bufio.NewReader(plain)), nil
 }
 
 // Next returns the next line without its line end. The line is valid until the next call.
