@@ -82,7 +82,7 @@ func (r *reader) checkCurrency(unit string) {
 	if first := r.currencies[r.name]; first == "" {
 		r.currencies[strings.Clone(r.name)] = strings.Clone(unit)
 	} else if first != unit {
-		r.ask(price, "is in another currency than the prices before it", fill("a column tells the instruments apart", "--columns", "suffix=", "COLUMN"))
+		r.ask(price, "is in another currency than the prices before it. If no column has the currency, split the file", fill("a column tells the instruments apart", "--columns", "suffix=", "COLUMN"))
 	}
 }
 

@@ -183,8 +183,9 @@ func (c *columns) placeGiven() error {
 			cell := cellNamed(c.names, heading)
 			isTaken := cell >= 0 && slices.Contains(c.at[:firstOfParties], cell)
 			isSpare := cell < 0 && i == ignore || cell >= 0 && slices.Contains(c.at, cell)
+			isInName := i == suffix && cell >= 0 && cell == c.at[instrument]
 			switch {
-			case heading == "", i >= fields && isSpare, slices.Contains(c.lists[i], cell):
+			case heading == "", i >= fields && isSpare, isInName, slices.Contains(c.lists[i], cell):
 			case cell < 0, isTaken:
 				return fmt.Errorf("--columns %s=%s: name one of %.200q, and each only once", role.name, given, strings.Join(c.names, ","))
 			case i >= suffix:

@@ -258,11 +258,11 @@ func (r *reader) withSides(a Answer, cell int) Answer {
 	return a
 }
 
-// askSide is for the columns that have sides, but do not say whose.
-func (r *reader) askSide() {
+// askSide is for the columns that have sides, but do not say whose. It reports whether a column seems to have any.
+func (r *reader) askSide() (seemsSided bool) {
 	c, s, q := r.columns, r.survey, Question{Text: "whose side does the file have?"}
 	if c.hasSide() || c.isGiven(side) {
-		return
+		return true
 	}
 	for _, cell := range s.open {
 		switch {
@@ -280,6 +280,27 @@ func (r *reader) askSide() {
 	if q.Answers != nil {
 		q.Answers = append(q.Answers, give("the side is one account's own, and says nothing of the taker"))
 		s.Questions = append(s.Questions, q)
+	}
+	return q.Answers != nil
+}
+
+// askWords is for the columns of a few unknown words. In any language, one may tell purchases from sales and dividends.
+func (r *reader) askWords() {
+	c, s := r.columns, r.survey
+	var lists []string
+	for _, cell := range s.open {
+		words := s.values[cell]
+		areFew := len(words) > 1 && len(words) < valuesMax
+		areWords := !slices.ContainsFunc(words, digits.MatchString) && !c.mostly(cell, isTruth)
+		if areFew && areWords && !c.uses(cell) && !slices.Contains(s.asked, cell) {
+			s.asked, lists = append(s.asked, cell), append(lists, fmt.Sprintf("the column %s has %.40q", c.spell(cell), words))
+		}
+	}
+	if lists != nil {
+		s.Questions = append(s.Questions, Question{strings.Join(lists, ", and "), []Answer{
+			fill("only the rows with those words are trades", "--only", "", "COLUMN=WORD,..."), fill("that column has the taker's side", "--columns", "side=", "COLUMN"),
+			give("all rows are trades, and none states the taker's side"),
+		}})
 	}
 }
 
@@ -361,11 +382,14 @@ func (r *reader) proposal() *Proposal {
 		}
 	}
 	r.askScale()
-	r.askSide()
+	seemsSided := r.askSide()
 	for _, cell := range s.open {
 		r.askDivision(cell)
 	}
 	r.askInstrument()
+	if !seemsSided {
+		r.askWords()
+	}
 	others := c.cellsWhere(func(cell int) bool {
 		return slices.Contains(s.asked, cell) || slices.Contains(s.open, cell) && !c.uses(cell)
 	})
