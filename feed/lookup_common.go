@@ -11,6 +11,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/storagenode/clusters"
 )
 
 // share is one cluster's part of a lookup in the common feed.
@@ -129,6 +130,15 @@ func (c *Common) searched(q *Question) (all []*cluster) {
 	return all
 }
 
+// selects reports whether a question is for a cluster. Another venue's accounts and orders are found only in a cluster that it names.
+func (q *Question) selects(cl *cluster) bool {
+	if len(q.Clusters) > 0 {
+		return slices.Contains(q.Clusters, cl.Name)
+	}
+	isOfOtherVenue := cl.IsForImports() && cl.Name != clusters.ImportsName
+	return q.Lookup == Trades || !isOfOtherVenue
+}
+
 // shares returns the clusters that a question selects, and that may have older events than its previous page.
 func (c *Common) shares(q *Question) (shares []*share, err error) {
 	all := c.searched(q)
@@ -140,10 +150,9 @@ func (c *Common) shares(q *Question) (shares []*share, err error) {
 			return nil, status.Errorf(codes.NotFound, "clusters: the feed has no %.40q: it has %s", name, namesIn(all))
 		}
 	}
-	isSelected := func(cl *cluster) bool { return len(q.Clusters) == 0 || slices.Contains(q.Clusters, cl.Name) }
 	if q.Before == "" {
 		for _, cl := range all {
-			if isSelected(cl) {
+			if q.selects(cl) {
 				shares = append(shares, &share{cluster: cl, before: newest})
 			}
 		}
@@ -154,7 +163,7 @@ func (c *Common) shares(q *Question) (shares []*share, err error) {
 		s := &share{cluster: named(all, name)}
 		s.before, err = parseRank(text)
 		isRepeated := slices.ContainsFunc(shares, func(other *share) bool { return other.cluster == s.cluster })
-		if err != nil || text == "" || s.cluster == nil || !isSelected(s.cluster) || isRepeated {
+		if err != nil || text == "" || s.cluster == nil || !q.selects(s.cluster) || isRepeated {
 			return nil, errBefore(q.Before)
 		}
 		shares = append(shares, s)

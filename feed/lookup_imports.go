@@ -111,8 +111,7 @@ func (c *Common) pairWithEngines(q *Question, shares []*share) {
 		return
 	}
 	shares[i].engines = slices.DeleteFunc(c.searched(q), func(cl *cluster) bool {
-		isSelected := len(q.Clusters) == 0 || slices.Contains(q.Clusters, cl.Name)
-		return cl.IsForImports() || !isSelected
+		return cl.IsForImports() || !q.selects(cl)
 	})
 }
 
@@ -273,8 +272,8 @@ func copyBySecond(ctx context.Context, history, engine searchable, imported *fee
 	if err != nil || !slices.ContainsFunc(own, lacksID) {
 		return nil, err
 	}
-	isOthers, err := isOfOtherVenue(ctx, history, imported.Instrument)
-	if err != nil || isOthers {
+	isOwn, err := isOfOwnVenue(ctx, history, imported.Instrument)
+	if err != nil || !isOwn {
 		return nil, err
 	}
 	equal, err := equalIn(history)
@@ -286,14 +285,14 @@ func copyBySecond(ctx context.Context, history, engine searchable, imported *fee
 	return own[nth], nil
 }
 
-func isOfOtherVenue(ctx context.Context, history searchable, instrument string) (bool, error) {
+func isOfOwnVenue(ctx context.Context, history searchable, instrument string) (bool, error) {
 	records, hasCatalog := recordsOf(history)
 	symbol, err := record.PublishedSymbol(instrument)
 	if err != nil || !hasCatalog {
 		return false, err
 	}
 	terms, err := catalog.Find(ctx, records.shelf(), symbol, 0)
-	return terms.Fields == catalog.DigestOf(record.MakeOwnFields(imports.OtherVenue())), err
+	return terms.Fields == catalog.DigestOf(record.MakeOwnFields(imports.OwnVenue())), err
 }
 
 // around asks for a market's trades near a span of time.

@@ -180,8 +180,9 @@ func TestAnImportedTradeThatAnEngineHasIsFoundOnce(t *testing.T) {
 		"spot":      tradesOf(t, "A,1,5×2,48 A,6,5,49 A,2,5.00,50 A,3,6,51 A,4,5,52 A,5,5,65"),
 	})
 	for selected, want := range map[string]string{
-		"":        "spot 5,spot 4,spot 3,spot 2,spot 6,spot 1,history-x 2,history 5,history 4,history 3,history 1",
-		"history": "history 6,history 5,history 4,history 3,history 2,history 1",
+		"":          "spot 5,spot 4,spot 3,spot 2,spot 6,spot 1,history 5,history 4,history 3,history 1",
+		"history":   "history 6,history 5,history 4,history 3,history 2,history 1",
+		"history-x": "history-x 2", // its account 1 is another venue's customer
 	} {
 		var got []string
 		for q, isFirst := (&Question{ID: 1, Clusters: strings.Fields(selected)}), true; isFirst || q.Before != ""; isFirst = false {

@@ -566,7 +566,7 @@ type FillsRequest struct {
 	Limit uint32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
 	// Page.next of the previous page; empty for the first.
 	Before string `protobuf:"bytes,5,opt,name=before,proto3" json:"before,omitempty"`
-	// Only for the common feed: the clusters to search. Empty for all.
+	// Only for the common feed: the clusters to search. Empty for all, but an account or an order is not sought in other venues' imports.
 	Clusters []string `protobuf:"bytes,6,rep,name=clusters,proto3" json:"clusters,omitempty"`
 	// Only events from this time on, and before until; 0 for no bound. A URL also takes a date, or a time such as 2026-01-02T15:04:05Z.
 	Since         int64 `protobuf:"varint,7,opt,name=since,proto3" json:"since,omitempty"`

@@ -595,7 +595,7 @@ paths:
                     type: string
                 - name: clusters
                   in: query
-                  description: 'Only for the common feed: the clusters to search. Empty for all.'
+                  description: 'Only for the common feed: the clusters to search. Empty for all, but an account or an order is not sought in other venues'' imports.'
                   schema:
                     type: array
                     items:

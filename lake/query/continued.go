@@ -38,9 +38,9 @@ func (d *definition) from(c *cut, name string) string {
 	return "temp.main." + c.of.prefix + name
 }
 
-// marketsOf returns the query for the instruments of an import that are of a venue. The last listing with fields decides.
-func (d *definition) marketsOf(c *cut, venue map[string]string) string {
-	return fmt.Sprintf("SELECT instrument FROM %s GROUP BY instrument HAVING arg_max(fields, seq) = %s", d.from(c, storedName(tables.TermsTable)), quote(record.MakeOwnFields(venue).String()))
+// ownMarkets returns the query for the instruments of an import that are the venue's own. The last listing with fields decides.
+func (d *definition) ownMarkets(c *cut) string {
+	return fmt.Sprintf("SELECT instrument FROM %s GROUP BY instrument HAVING arg_max(fields, seq) = %s", d.from(c, storedName(tables.TermsTable)), quote(record.MakeOwnFields(imports.OwnVenue()).String()))
 }
 
 // continuedMarkets returns the query for the markets that exactly one engine continues, or "" if there can be none.
@@ -54,7 +54,7 @@ func (d *definition) continuedMarkets(cuts []*cut) string {
 	}
 	for _, c := range cuts {
 		if c.mayContinue() && listed != nil {
-			own = append(own, fmt.Sprintf("SELECT DISTINCT instrument, %s AS cluster FROM (%s)", quote(c.of.entry.Name), d.marketsOf(c, imports.OwnVenue())))
+			own = append(own, fmt.Sprintf("SELECT DISTINCT instrument, %s AS cluster FROM (%s)", quote(c.of.entry.Name), d.ownMarkets(c)))
 		}
 	}
 	if own == nil {

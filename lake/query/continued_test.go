@@ -184,6 +184,20 @@ func TestAccountsTellEqualTradesWithoutIDsApart(t *testing.T) {
 	}.check(t, "a continued market", both)
 }
 
+func TestAMarketThatStaysApartKeepsATradeThatEqualsTheEnginesByChance(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	history, spot := movedVenue(t)
+	for _, instrument := range []string{"A", "B"} {
+		history.instrument, spot.instrument = instrument, instrument
+		history.now = spot.now
+		history.send(sharedTrade + "0")
+		spot.send(sharedTrade + "1")
+	}
+	both, _ := commonView(t, history.entry, spot.entry)
+	replies{"select instrument, cluster from trades order by all": "A spot; B history; B spot"}.check(t, "one own market", both)
+}
+
 func TestAnImportedOrderIsFoundInTheEnginesTerms(t *testing.T) {
 	long.Scenario(t)
 	t.Parallel()

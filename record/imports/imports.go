@@ -21,11 +21,11 @@ const ClockSlack = time.Minute
 // OwnVenue returns the fields with which the importer lists a market of the venue's own history. An engine's market of that name continues it.
 func OwnVenue() map[string]string { return map[string]string{"venue": "own"} }
 
-// OtherVenue returns the fields of a market that is known to be another venue's.
+// OtherVenue returns the fields of a market that is no longer the venue's own.
 func OtherVenue() map[string]string { return map[string]string{"venue": "other"} }
 
 // SecondOf returns the start of a time's second. Where one of two trades lacks an id, they are the same if they have the same
-// instrument, second and amounts, unless the market has OtherVenue. Several such trades are paired in their order. If history has
+// instrument, second and amounts, and the market has OwnVenue. Several such trades are paired in their order. If history has
 // more, its first ones are left over, because it begins before the engine.
 func SecondOf(nanoseconds int64) int64 { return nanoseconds - nanoseconds%int64(time.Second) }
 
