@@ -13,19 +13,26 @@ import (
 
 // CheckLedger fails if the lake in a subdirectory of up has an import that is only partly stored, or partly taken back.
 func CheckLedger(ctx context.Context, dir string) error {
-	lake := engine.LakeIn(dir)
-	head, _ := lakehead.Read(lake) // the caller reports a lake that cannot be read
-	if head.End == 0 {
-		return nil
-	}
-	if _, err := program.Beside(sqlProgram); err != nil {
-		return fmt.Errorf("its imports %w with their files: %w", clusters.ErrUnknown, err)
-	}
-	j := newJob(new(flags), nil)
-	if err := j.readLedger(ctx, &store{lake: lake, lakeEnd: head.End}, 0); err != nil {
+	l, err := ledgerIn(ctx, dir)
+	if err != nil {
 		return err
 	}
-	return j.ledger.checkFinished(updir.ImportCommand(dir))
+	return l.checkFinished(updir.ImportCommand(dir))
+}
+
+// ledgerIn reads the imports of the lake in a subdirectory of up.
+func ledgerIn(ctx context.Context, dir string) (*ledger, error) {
+	lake := engine.LakeIn(dir)
+	head, _ := lakehead.Read(lake) // status reports a lake that cannot be read
+	if head.End == 0 {
+		return new(ledger), nil
+	}
+	if _, err := program.Beside(sqlProgram); err != nil {
+		return nil, fmt.Errorf("its imports %w with their files: %w", clusters.ErrUnknown, err)
+	}
+	j := newJob(new(flags), nil)
+	err := j.readLedger(ctx, &store{lake: lake, lakeEnd: head.End}, 0)
+	return &j.ledger, err
 }
 
 // checkFinished names the ways out of an interrupted run. command is the beginning of a command for the cluster.

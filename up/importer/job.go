@@ -127,6 +127,9 @@ func (j *job) compare(ctx context.Context, with *store, sequence uint64) error {
 	if err := j.check(ctx); err != nil {
 		return j.refusal(ctx, err)
 	}
+	if err := j.checkNeighbours(ctx); err != nil {
+		return j.refusal(ctx, err)
+	}
 	return nil
 }
 

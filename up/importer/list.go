@@ -48,21 +48,28 @@ func (e *entry) listed() listed {
 	return l
 }
 
-func (j *job) showList() error {
+// someOf shortens a list of instruments.
+func someOf(names []string) string {
 	const namesShown = 3
+	if len(names) <= namesShown {
+		return strings.Join(names, ",")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:namesShown], ","), len(names)-namesShown)
+}
+
+func (j *job) showList() error {
 	all := []listed{}
 	var rows [][]string
 	for _, e := range j.ledger.entries {
 		l := e.listed()
-		names := strings.Join(l.Instruments[:min(len(l.Instruments), namesShown)], ",")
-		if more := len(l.Instruments) - namesShown; more > 0 {
-			names += fmt.Sprintf(" and %d more", more)
-		}
-		all, rows = append(all, l), append(rows, []string{strconv.Itoa(l.Number), l.State, l.At, output.Count(l.Rows), names, l.First, l.Last, e.label()})
+		all, rows = append(all, l), append(rows, []string{strconv.Itoa(l.Number), l.State, l.At, output.Count(l.Rows), someOf(l.Instruments), l.First, l.Last, e.label()})
 	}
 	if j.print.Format == output.JSON {
 		return j.print.JSON(map[string]any{"cluster": j.engine, "imports": all})
 	}
 	j.print.Table([]string{"IMPORT", "STATE", "AT", "ROWS", "INSTRUMENTS", "FIRST", "LAST", "FILE"}, rows)
+	if others := j.neighbours(); others != nil {
+		j.print.Line("These are the imports of %s. --engine chooses another cluster: %s.", j.engine, strings.Join(others, ", "))
+	}
 	return nil
 }

@@ -131,13 +131,29 @@ func (j *job) showSummary() {
 	if len(markets) > 0 {
 		j.print.Table([]string{"INSTRUMENT", "TICK", "LOT", "FIRST", "LAST", "LOW", "HIGH", "NEW", "NEW QUANTITY", "NEW VALUE"}, markets)
 	}
-	if slices.ContainsFunc(j.marketsOfFiles(), j.endsOwn) {
-		j.print.Line("These are your own venue's trades, so your engine continues their markets.")
-	} else if j.engine == engine.ImportEngine && !j.dryRun && slices.ContainsFunc(j.markets, func(m *market) bool { return m.isOfNoDump }) {
-		j.print.Line("These markets stay apart from your engine's. If the trades are your own venue's, give --own-venue.")
-	}
+	j.showVenues()
 	for _, e := range j.undone {
 		j.print.Line("Taking back import %d of %s.", e.number, e.label())
+	}
+}
+
+func (j *job) showVenues() {
+	if j.engine != engine.ImportEngine {
+		return
+	}
+	var own, apart []string
+	for _, m := range j.marketsOfFiles() {
+		if j.endsOwn(m) {
+			own = append(own, m.name)
+		} else {
+			apart = append(apart, m.name)
+		}
+	}
+	if own != nil {
+		j.print.Line("The trades of %s are your own venue's, so your engine continues their markets.", someOf(own))
+	}
+	if apart != nil && !j.dryRun {
+		j.print.Line("The trades of %s stay apart from your engine's. If they are your own venue's, give --own-venue.", someOf(apart))
 	}
 }
 
@@ -183,7 +199,15 @@ func (j *job) showResult() error {
 		j.print.Line("Left out %s bad rows, which are in %s.", output.Count(j.bad.count), j.bad.path)
 	}
 	if len(j.entries) > 0 {
-		j.print.Line("To take this import back, give --undo %s.", numbersOf(j.entries))
+		j.print.Line("To take this import back, give %s.", j.undoFlags())
 	}
 	return nil
+}
+
+// undoFlags names the cluster, because each counts its imports from 1.
+func (j *job) undoFlags() string {
+	if j.engine == engine.ImportEngine {
+		return "--undo " + numbersOf(j.entries)
+	}
+	return "--engine " + j.engine + " --undo " + numbersOf(j.entries)
 }

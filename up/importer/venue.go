@@ -63,19 +63,13 @@ func (j *job) endsOwn(m *market) bool {
 	return j.isOwn(m) || m.stored.isOwn && len(m.kept) > 0
 }
 
-// isOthers reports whether the files or the user say that a market is another venue's.
-func (j *job) isOthers(m *market) bool {
-	isOfDumps := !m.isOfNoDump
-	return j.engine == engine.ImportEngine && m.rows > 0 && (isOfDumps || j.otherVenue)
-}
-
-// venueChanges returns the listings that say whose the markets are. The store leaves out those that it has.
+// venueChanges returns the listings of the markets that become the venue's own, or cease to be.
 func (j *job) venueChanges() (all []*pb.Listing) {
 	for _, m := range j.markets {
 		switch isOwn := j.endsOwn(m); {
 		case isOwn && !m.stored.isOwn:
 			all = append(all, &pb.Listing{Instrument: m.name, Fields: imports.OwnVenue()})
-		case !isOwn && (m.stored.isOwn || j.isOthers(m)):
+		case !isOwn && m.stored.isOwn:
 			all = append(all, &pb.Listing{Instrument: m.name, Fields: imports.OtherVenue()})
 		}
 	}
@@ -106,7 +100,6 @@ func (j *job) checkVenue(m *market) error {
 	isDisowned := m.stored.isOwn && !j.endsOwn(m)
 	isContested := (joinsKnown || isDisowned) && !j.isOwn(m) && !j.otherVenue
 	meansThisCluster := j.replace || len(j.undo) > 0
-	apart := []string{"--engine", engine.ImportEngine + "-other"}
 	switch {
 	case hasStrangers && (j.otherVenue || meansThisCluster):
 		return fmt.Errorf("%s has accounts, and those of the cluster history count as your engine's. If they are, give --own-venue. "+
@@ -116,10 +109,16 @@ func (j *job) checkVenue(m *market) error {
 	case meansThisCluster && j.endsOwn(m):
 		return fmt.Errorf("the cluster history has your own venue's %s. If these trades are too, give --own-venue. Another venue's need --engine history-NAME", m.name)
 	case meansThisCluster:
-		apart = []string{"--own-venue=false"}
+		return j.askVenue(m, tradefile.Answer{If: "they are all another venue's", Flags: []string{"--own-venue=false"}})
 	}
-	return &tradefile.Proposal{Questions: []tradefile.Question{{Text: "whose trades are these of " + m.name + "?", Answers: []tradefile.Answer{
-		{If: "they are your own venue's, and your engine continues their market", Flags: []string{"--own-venue"}},
-		{If: "they are another venue's", Flags: apart},
-	}}}}
+	return j.askVenue(m, j.otherVenues()...)
+}
+
+func (j *job) askVenue(m *market, apart ...tradefile.Answer) error {
+	text := "whose trades are these of " + m.name + "?"
+	if len(j.files) > 1 {
+		text += fmt.Sprintf(" The answer counts for all %d files, so import each venue's with a command of its own", len(j.files))
+	}
+	own := tradefile.Answer{If: "they are all your own venue's, and your engine continues their markets", Flags: []string{"--own-venue"}}
+	return &tradefile.Proposal{Questions: []tradefile.Question{{Text: text, Answers: append([]tradefile.Answer{own}, apart...)}}}
 }

@@ -195,6 +195,31 @@ func (r importRig) besideAnEngine() {
 	expectFound("trades?instrument=A", 6)
 	check(r.T, r.command("countinghouse", "forget", "--dir", dir, "history").Run())
 	expectSum("5.00")
+
+	// A file of no stated venue comes before the engine has its market, and then an equal trade of the engine.
+	check(r.T, r.command("countinghouse", "import", "--dir", dir, "--instrument", "B", own).Run())
+	answer, err = http.Post("http://"+up.HTTP+"/v1/publish", "application/json", strings.NewReader(`{"durable": true, "transactions": [
+		{"sequence": 7, "time": "2025-01-02T16:00:00.5Z", "events": [{"instrument": "B", "trade": {"tradeId": 6, "price": "5", "quantity": "1"}}]}]}`))
+	check(r.T, err)
+	check(r.T, answer.Body.Close())
+	expectSum("7.00")
+	expectFound("trades?instrument=B", 2)
+}
+
+func (r importRig) ofOtherVenues() {
+	dir := r.TempDir()
+	save := func(id int) string {
+		file := filepath.Join(r.TempDir(), "trades.csv")
+		check(r.T, os.WriteFile(file, fmt.Appendf(nil, "id,time,price,qty,taker_account\n%d,170000000%[1]d,5,1,al\n", id), 0o600))
+		return file
+	}
+	out, err := r.command("countinghouse", "import", "--dir", dir, "--engine", "history-other", save(1)).Output()
+	if !strings.Contains(string(out), "give --engine history-other --undo 1.") {
+		r.Errorf("%v: %s", err, out)
+	}
+	r.fails("--engine history-other --undo 1`", "import", "--dir", dir, "--own-venue", save(1))
+	r.fails("--engine history-other-2 ", "import", "--dir", dir, save(2))
+	r.fails("The answer counts for all 2 files", "import", "--dir", dir, save(2), save(3))
 }
 
 func (r importRig) afterTrimming() {
@@ -309,6 +334,10 @@ func TestImportGoesOnFromWhatIsStored(t *testing.T) {
 	t.Run("beside an engine", func(t *testing.T) {
 		t.Parallel()
 		importRig{t, bin}.besideAnEngine()
+	})
+	t.Run("of other venues", func(t *testing.T) {
+		t.Parallel()
+		importRig{t, bin}.ofOtherVenues()
 	})
 	t.Run("after kills", func(t *testing.T) {
 		t.Parallel()

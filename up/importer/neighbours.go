@@ -1,0 +1,62 @@
+package importer
+
+// Each venue's imports have a cluster of their own in --dir. Readers do not compare those with each other.
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/countinghouse/countinghouse/up/tradefile"
+	"github.com/countinghouse/countinghouse/writer/engine"
+	"github.com/countinghouse/countinghouse/writer/updir"
+)
+
+// neighbours returns the names of the other clusters of imports in --dir.
+func (j *job) neighbours() (names []string) {
+	for _, dir := range updir.ImportDirs(j.dir) {
+		if name := filepath.Base(dir); name != j.engine {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// otherVenues are the answers that name a cluster. The first is a new one, so that two venues do not share it.
+func (j *job) otherVenues() []tradefile.Answer {
+	const prefix = engine.ImportEngine + "-"
+	taken, unused := j.neighbours(), prefix+"other"
+	for n := 2; slices.Contains(taken, unused); n++ {
+		unused = fmt.Sprint(prefix, "other-", n)
+	}
+	answers := []tradefile.Answer{{If: "they are all of another venue, which has no cluster yet", Flags: []string{"--engine", unused}}}
+	if len(taken) > 0 {
+		answers = append(answers, tradefile.Answer{If: "their venue has one of the clusters " + strings.Join(taken, ", "), Flags: []string{"--engine", "CLUSTER"}, Blank: "CLUSTER"})
+	}
+	return answers
+}
+
+// checkNeighbours refuses a file that another cluster has, as after a wrong answer about its venue.
+func (j *job) checkNeighbours(ctx context.Context) error {
+	files := those(j.files, (*file).addsTrades)
+	if j.merge || len(files) == 0 {
+		return nil
+	}
+	for _, name := range j.neighbours() {
+		dir := filepath.Join(j.dir, name)
+		theirs, err := ledgerIn(ctx, dir)
+		if err != nil {
+			return fmt.Errorf("compare with the imports in %s: %w. To import without that, give --merge", dir, err)
+		}
+		standing := those(theirs.entries, (*entry).stands)
+		for _, f := range files {
+			if same := those(standing, f.entry().hasSameTrades); len(same) > 0 {
+				return fmt.Errorf("%s: the cluster %s has these trades, so they would count twice. If that import was wrong, first run `%s --undo %s`. If both are meant, give --merge",
+					f.Name, name, updir.ImportCommand(dir), numbersOf(same))
+			}
+		}
+	}
+	return nil
+}
