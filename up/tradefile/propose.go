@@ -98,6 +98,7 @@ func (r *reader) note(q Question) {
 var (
 	dateForm  = regexp.MustCompile(`^((19|20)\d\d[-/.]?\d\d?[-/.]?\d\d?|\d\d?[-/. ]\w{1,3}[-/. ]\d{2,4})$`)
 	clockForm = regexp.MustCompile(`\d:\d\d`)
+	wordForm  = regexp.MustCompile(`^\pL[\pL-]*$|(^|\s)\pL{2,}([^\pL\d-]|$)`) // but not the letters of an id
 	// noAmount matches the headings of numbers that are neither a price nor a quantity.
 	noAmount = regexp.MustCompile(`^$|id$|fee|commission|seq|flag|total|value|cost|notional|turnover`)
 	// divides matches the headings of columns that may tell trades from other rows, or one instrument from another.
@@ -284,24 +285,27 @@ func (r *reader) askSide() (seemsSided bool) {
 	return q.Answers != nil
 }
 
-// askWords is for the columns of a few unknown words. In any language, one may tell purchases from sales and dividends.
+// askWords is for the columns of unknown words. In any language, one may tell purchases from sales and dividends.
 func (r *reader) askWords() {
 	c, s := r.columns, r.survey
+	cells := c.cellsWhere(func(cell int) bool {
+		isFree := slices.Contains(s.open, cell) && !c.uses(cell) && !slices.Contains(s.asked, cell)
+		hasWords := slices.ContainsFunc(s.values[cell], wordForm.MatchString) && !c.mostly(cell, isTruth) && !c.mostly(cell, r.isTime)
+		return isFree && hasWords && len(s.values[cell]) > 1
+	})
+	if cells == nil {
+		return
+	}
 	var lists []string
-	for _, cell := range s.open {
-		words := s.values[cell]
-		areFew := len(words) > 1 && len(words) < valuesMax
-		areWords := !slices.ContainsFunc(words, digits.MatchString) && !c.mostly(cell, isTruth)
-		if areFew && areWords && !c.uses(cell) && !slices.Contains(s.asked, cell) {
-			s.asked, lists = append(s.asked, cell), append(lists, fmt.Sprintf("the column %s has %.40q", c.spell(cell), words))
-		}
+	for _, cell := range cells {
+		lists = append(lists, fmt.Sprintf("the column %s has %.40q", c.spell(cell), s.values[cell]))
 	}
-	if lists != nil {
-		s.Questions = append(s.Questions, Question{strings.Join(lists, ", and "), []Answer{
-			fill("only the rows with those words are trades", "--only", "", "COLUMN=WORD,..."), fill("that column has the taker's side", "--columns", "side=", "COLUMN"),
-			give("all rows are trades, and none states the taker's side"),
-		}})
+	only, sided := c.onlyRows(cells[0]), give("the column has the taker's side", c.flag(side, cells[0])...)
+	if len(cells) > 1 {
+		only, sided = fill(only.If, "--only", "", "COLUMN=WORD,..."), fill(sided.If, "--columns", "side=", "COLUMN")
 	}
+	s.asked = append(s.asked, cells...)
+	s.Questions = append(s.Questions, Question{strings.Join(lists, ", and "), []Answer{only, sided, give("all rows are trades, and none states the taker's side")}})
 }
 
 // askDivision is for a column whose values may say that rows are no trades, or of other instruments.
