@@ -43,10 +43,10 @@ type market struct {
 	tick, lot  decimal.Decimal
 	finestTick decimal.Decimal // replaces the stored tick if a price needs it
 
-	hasAccounts bool            // a row names one
-	unproven    map[uint64]bool // the digests of its files that nothing shows to be the venue's own
-	live        liveMarket
-	kept        []*entry // the ended imports of the market that stay
+	hasParties bool            // a row has an account or an order
+	unproven   map[uint64]bool // the digests of its files that nothing shows to be the venue's own
+	live       liveMarket
+	kept       []*entry // the ended imports of the market that stay
 
 	added           int64
 	quantity, value sum // of the new trades
@@ -86,7 +86,7 @@ func (m *market) cover(times span) {
 
 func (m *market) note(t tradefile.Trade) {
 	m.rows++
-	m.hasAccounts = m.hasAccounts || t.Details.HasAccount()
+	m.hasParties = m.hasParties || t.Details.NamesParty()
 	m.priceDecimals, m.quantityDecimals = max(m.priceDecimals, t.Price.Scale), max(m.quantityDecimals, t.Quantity.Scale)
 	m.quantityDigits = max(m.quantityDigits, wholeDigits(t.Quantity))
 	if m.rows == 1 || isBelow(t.Price, m.low) {

@@ -1,7 +1,7 @@
 package importer
 
 // A market's imports are all the venue's own, which its engine continues, or none is. Its last listing with fields says which.
-// Only such a market has accounts in the cluster history, because readers take those for the engine's.
+// Only such a market has accounts and orders in the cluster history, because readers take those for the engine's.
 
 import (
 	"fmt"
@@ -93,16 +93,16 @@ func (j *job) checkMix(m *market) error {
 	return nil
 }
 
-// checkVenue asks before accounts come into history, or trades join a market of the venue's own.
+// checkVenue asks before accounts or orders come into history, or trades join a market of the venue's own.
 func (j *job) checkVenue(m *market) error {
-	hasStrangers := m.hasAccounts && j.engine == engine.ImportEngine && !j.dryRun && !j.endsOwn(m)
+	hasStrangers := m.hasParties && j.engine == engine.ImportEngine && !j.dryRun && !j.endsOwn(m)
 	joinsKnown := m.added > 0 && (m.live.cluster != "" || m.stored.isOwn)
 	isDisowned := m.stored.isOwn && !j.endsOwn(m)
 	isContested := (joinsKnown || isDisowned) && !j.isOwn(m) && !j.otherVenue
 	meansThisCluster := j.replace || len(j.undo) > 0
 	switch {
 	case hasStrangers && (j.otherVenue || meansThisCluster):
-		return fmt.Errorf("%s has accounts, and those of the cluster history count as your engine's. If they are, give --own-venue. "+
+		return fmt.Errorf("%s has accounts or orders, and those of the cluster history count as your engine's. If they are, give --own-venue. "+
 			"Another venue's need --engine history-NAME; first take any earlier import of them back with --undo alone", m.name)
 	case !hasStrangers && !isContested:
 		return nil

@@ -138,13 +138,15 @@ func TestAMarketsImportsAreOfOneVenue(t *testing.T) {
 	})
 }
 
-// SQL and lookups take an account of history for the engine's account of that number or name.
-func TestHistoryHasOnlyTheVenuesOwnAccounts(t *testing.T) {
+// SQL and lookups take an account or an order of history for the engine's of that number or name.
+func TestHistoryHasOnlyTheVenuesOwnAccountsAndOrders(t *testing.T) {
 	const head, asks, refuses = "|time,price,qty,id,maker_account,taker_account|", "b) --engine history-other", "count as your engine's"
 	const both, late = "A.csv" + head + "1700000001,5,1,1,900,3", "B.csv" + head + "1700000001,5,1,1,,|1700000002,5,1,2,,3|1700000003,5,1,3,,"
 	takeSteps(t, startSidecar(t), []step{
 		{"--own-venue=false", both, refuses},
 		{"", late, asks},
+		{"", "C.csv|time,price,qty,taker_order_id|1700000001,5,1,7", asks},
+		{"--own-venue=false", "C.csv|time,price,qty,maker_order_id|1700000001,5,1,7", refuses},
 		{"--own-venue=false", late, refuses},
 		{"--columns ignore=maker_account+taker_account", late, "stay apart"},
 		{"--replace", late, refuses},

@@ -55,13 +55,13 @@ func (d Details) Unpack() (maker, taker Party, areBuyerAndSeller bool, fields re
 	return maker, taker, areBuyerAndSeller, record.OwnFields(rest)
 }
 
-// HasAccount reports whether either side has one.
-func (d Details) HasAccount() bool {
+// NamesParty reports whether either side has an account or an order.
+func (d Details) NamesParty() bool {
 	if d == "" { // as in most files
 		return false
 	}
 	maker, taker, _, _ := d.Unpack()
-	return maker.Account != "" || taker.Account != ""
+	return maker.Account != "" || taker.Account != "" || maker.Order != "" || taker.Order != ""
 }
 
 // Pack is the inverse of Unpack.
