@@ -23,7 +23,7 @@ func CheckLedger(ctx context.Context, dir string) error {
 // ledgerIn reads the imports of the lake in a subdirectory of up.
 func ledgerIn(ctx context.Context, dir string) (*ledger, error) {
 	lake := engine.LakeIn(dir)
-	head, _ := lakehead.Read(lake) // status reports a lake that cannot be read
+	head, _ := lakehead.Read(lake) // the callers report a lake that cannot be read
 	if head.End == 0 {
 		return new(ledger), nil
 	}

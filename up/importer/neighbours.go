@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/countinghouse/countinghouse/recorder/lakehead"
 	"github.com/countinghouse/countinghouse/up/tradefile"
 	"github.com/countinghouse/countinghouse/writer/engine"
 	"github.com/countinghouse/countinghouse/writer/updir"
@@ -46,7 +47,7 @@ func (j *job) checkNeighbours(ctx context.Context) error {
 	}
 	for _, name := range j.neighbours() {
 		dir := filepath.Join(j.dir, name)
-		theirs, err := ledgerIn(ctx, dir)
+		theirs, err := endedImportsIn(ctx, dir)
 		if err != nil {
 			return fmt.Errorf("compare with the imports in %s: %w. To import without that, give --merge", dir, err)
 		}
@@ -59,4 +60,18 @@ func (j *job) checkNeighbours(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// endedImportsIn is ledgerIn, but fails if the lake may lack an import that has ended. A running import's lake is always behind.
+func endedImportsIn(ctx context.Context, dir string) (*ledger, error) {
+	_, unreadable := lakehead.Read(engine.LakeIn(dir))
+	missing, _ := updir.MissingRecords(dir)
+	switch {
+	case updir.IsImporting(dir):
+	case missing > 0:
+		return nil, fmt.Errorf("its lake lacks %d records, so first run `%s --list`", missing, updir.ImportCommand(dir))
+	case unreadable != nil:
+		return nil, unreadable
+	}
+	return ledgerIn(ctx, dir)
 }

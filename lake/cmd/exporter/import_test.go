@@ -217,6 +217,9 @@ func (r importRig) ofOtherVenues() {
 	if !strings.Contains(string(out), "give --engine history-other --undo 1.") {
 		r.Errorf("%v: %s", err, out)
 	}
+	check(r.T, os.RemoveAll(filepath.Join(dir, "history-other/lake")))
+	r.fails("--engine history-other --list`", "import", "--dir", dir, "--own-venue", save(1))
+	check(r.T, r.command("countinghouse", "import", "--dir", dir, "--engine", "history-other", "--list").Run())
 	r.fails("--engine history-other --undo 1`", "import", "--dir", dir, "--own-venue", save(1))
 	r.fails("--engine history-other-2 ", "import", "--dir", dir, save(2))
 	r.fails("The answer counts for all 2 files", "import", "--dir", dir, save(2), save(3))
