@@ -74,7 +74,7 @@ func Command(format *output.Format, typed []string) *cobra.Command {
 	fs.StringVar(&f.server, "server", "", "`host:port` of a sidecar for imports, instead of --dir")
 	fs.StringVar(&f.tlsDir, "tls-dir", "", "`directory` with tls.crt, tls.key and ca.crt of the role exchange, for --server")
 	fs.StringVar(&f.engine, "engine", engine.ImportEngine, "`name` of the cluster: history, or for another venue's trades one that begins with history-")
-	fs.BoolVar(&f.ownVenue, "own-venue", false, "the trades are your own venue's, so your engine continues their markets (default: if your engine in --dir has one of each file's trades, or begins after the file and has the names of both accounts of every row); with =false, their markets stay apart")
+	fs.BoolVar(&f.ownVenue, "own-venue", false, "the trades are your own venue's, so your engine continues their markets (default: if your engine in --dir has one of each file's trades); with =false, their markets stay apart")
 	fs.BoolVar(&f.dryRun, "dry-run", false, "only check the files and show what was found; no store is read")
 	fs.BoolVar(&f.lists, "list", false, "show the imports, with their numbers")
 	fs.StringSliceVar(&f.undo, "undo", nil, "`imports` to take back, by their numbers or files; any files that you name take their place")

@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/record/decimal"
@@ -44,8 +43,6 @@ type liveMarket struct {
 	lot         decimal.Decimal
 	trades      []*liveTrade
 	byDigest    map[uint64][]*liveTrade // by the repeatDigest of each id, and by the secondDigest
-	names       map[string]bool         // of accounts
-	times       span                    // of the trades
 
 	differs *row          // a new copy of one of its trades, with another side or other accounts
 	moved   *row          // a new trade with the id and the amounts of one at another time
@@ -158,7 +155,7 @@ func (j *job) takeLive(cluster string, cells []string) (err error) {
 
 func (l *liveMarket) add(t tradefile.Trade, label string, accountTexts, accounts []string) {
 	if l.trades == nil {
-		l.byDigest, l.names = make(map[uint64][]*liveTrade), make(map[string]bool)
+		l.byDigest = make(map[uint64][]*liveTrade)
 	}
 	own, labelled := &liveTrade{time: t.Time, side: t.Side, hasID: t.ID != ""}, t
 	labelled.ID = cmp.Or(label, t.ID)
@@ -167,28 +164,12 @@ func (l *liveMarket) add(t tradefile.Trade, label string, accountTexts, accounts
 	}
 	own.maker, own.taker = kept(0), kept(1)
 	l.trades = append(l.trades, own)
-	l.times.cover(span{t.Time, t.Time})
 	for _, digest := range slices.Compact([]uint64{secondDigest(t), repeatDigest(t), repeatDigest(labelled)}) {
 		l.byDigest[digest] = append(l.byDigest[digest], own)
 	}
-	for _, name := range accountTexts {
-		isName := strings.IndexFunc(name, unicode.IsLetter) == 0 // other venues have the same numbers, and a chain's addresses
-		if isName && !l.names[name] {
-			l.names[strings.Clone(name)] = true
-		}
-	}
 }
 
-// continues reports whether a trade precedes all of the engine's, and is between accounts that the engine has by name.
-func (l *liveMarket) continues(t tradefile.Trade) bool {
-	if t.Time >= l.times.First {
-		return false
-	}
-	maker, taker, _, _ := t.Details.Unpack()
-	return l.names[maker.Account] && l.names[taker.Account]
-}
-
-// compare takes each trade that history has after this run. It is the venue's own if the engine has it by its id.
+// compare takes each trade that history has after this run. It is the venue's own if the engine has it by its id, in the same second.
 func (l *liveMarket) compare(r row) (isOwn bool) {
 	if l.trades == nil {
 		return false
@@ -207,7 +188,8 @@ func (l *liveMarket) compare(r row) (isOwn bool) {
 		away = time.Duration(r.Time - t.time).Abs()
 		if away < imports.ClockSlack {
 			t.isInFiles, isKnown, agrees = true, true, agrees || !t.contradicts(r)
-			isOwn = isOwn || !t.contradicts(r)
+			isSameSecond := imports.SecondOf(r.Time) == imports.SecondOf(t.time)
+			isOwn = isOwn || isSameSecond && !t.contradicts(r)
 		}
 	}
 	if isKnown && !agrees && r.series != inStore && l.differs == nil {

@@ -33,8 +33,6 @@ type series struct {
 	closer tradefile.Trade // the latest
 	claim  claim
 
-	continued int // of its rows; see liveMarket.continues
-
 	previous  tradefile.Trade // the last row read
 	line      int             // of that row
 	reusesID  int             // a line that has the id of the row before, but another time or other amounts; or 0

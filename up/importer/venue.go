@@ -31,24 +31,14 @@ func (j *job) inheritVenue(f *file, replaced []*entry) {
 	}
 }
 
-// compareLive takes a file for the venue's own if the engine has one of its trades, or continues all of them.
-// A few equal names show nothing, because other venues' customers choose them too.
+// compareLive takes a file for the venue's own if the engine has one of its trades.
+// Equal names of accounts show nothing, because other venues' customers choose them too.
 func (j *job) compareLive(in *instant) {
 	m := in.market
 	for _, r := range in.trades {
 		isOwn := m.live.compare(r)
 		if isOwn {
 			delete(m.unproven, r.file)
-		}
-	}
-	for _, r := range in.rows {
-		if r.series <= inStore || !m.live.continues(r.Trade) {
-			continue
-		}
-		s := j.series[r.series]
-		s.continued++
-		if s.continued == s.rows {
-			delete(m.unproven, s.digest)
 		}
 	}
 }

@@ -64,16 +64,17 @@ func TestAFileIsRefusedIfReadersWouldNotKnowTheEnginesTrade(t *testing.T) {
 		return tradefile.Trade{ID: id, Time: int64(at + later), Price: decimal.Decimal{Units: price}, Quantity: decimal.Decimal{Units: 1}, Details: parties}
 	}
 	for last, want := range map[tradefile.Trade]string{
-		trade("7", 5, -20*time.Second, "", ""):      "true <nil>",
-		trade("7", 5, -20*time.Second, "1", "2"):    "false old.csv",
-		trade("", 5, -400*time.Millisecond, "", ""): "false <nil>",
-		trade("6", 5, -time.Hour, "al", "al"):       "false <nil>",
-		trade("6", 5, -2*time.Second, "", ""):       "false <nil>",
-		trade("7", 5, -5*time.Minute, "", ""):       "5m0s away",
-		trade("7", 5, 8*time.Hour, "", ""):          "8h0m0s away",
-		trade("7", 4, 0, "", ""):                    "give --merge",
-		trade("70", 5, 0, "", ""):                   "give --merge",
-		trade("", 5, -20*time.Second, "", ""):       "give --merge",
+		trade("7", 5, -400*time.Millisecond, "", ""): "true <nil>",
+		trade("7", 5, -20*time.Second, "", ""):       "false <nil>",
+		trade("7", 5, -20*time.Second, "1", "2"):     "false old.csv",
+		trade("", 5, -400*time.Millisecond, "", ""):  "false <nil>",
+		trade("6", 5, -time.Hour, "al", "al"):        "false <nil>",
+		trade("6", 5, -2*time.Second, "", ""):        "false <nil>",
+		trade("7", 5, -5*time.Minute, "", ""):        "5m0s away",
+		trade("7", 5, 8*time.Hour, "", ""):           "8h0m0s away",
+		trade("7", 4, 0, "", ""):                     "give --merge",
+		trade("70", 5, 0, "", ""):                    "give --merge",
+		trade("", 5, -20*time.Second, "", ""):        "give --merge",
 	} {
 		j := newJob(&flags{engine: "history", ownVenue: true}, nil)
 		m := j.market("A")
@@ -87,18 +88,19 @@ func TestAFileIsRefusedIfReadersWouldNotKnowTheEnginesTrade(t *testing.T) {
 	}
 }
 
-// The engine's first trade is at 1700000100, and its accounts are al, bo, cy and 8. Another venue can have a cy too.
-func TestAFileWithOneDoubtfulTradeIsNotTakenForTheVenuesOwn(t *testing.T) {
-	const first = "time,price,qty,maker_account,taker_account\n1700000001,5,1,al,bo\n"
+// The engine has the trade 7 of 5 × 1, between al and bo. Another venue can have the same customers, ids and amounts.
+func TestOnlyATradeOfTheEngineShowsAFileToBeTheVenuesOwn(t *testing.T) {
+	const first = "time,id,price,qty,maker_account,taker_account\n1700000001,1,9,1,al,bo\n"
+	engines := tradefile.Trade{ID: "7", Time: 1700000100.4e9, Price: decimal.Decimal{Units: 5}, Quantity: decimal.Decimal{Units: 1}}
 	for second, isOwn := range map[string]bool{
-		"1700000002,6,1,cy,al":  true,
-		"1700000001,5,1,al,bo":  true,
-		"1700000002,6,1,zed,cy": false,
-		"1700000001,5,1,cy,zed": false,
-		"1700000002,6,1,al,8":   false,
-		"1700000002,6,1,al,":    false,
-		"1700000002,6,1,,":      false,
-		"1700000300,6,1,al,bo":  false,
+		"1700000100,7,5,1,al,bo": true,
+		"1700000100,7,5,1,,":     true,
+		"":                       false,
+		"1700000002,2,6,1,bo,al": false,
+		"1700000120,7,5,1,al,bo": false,
+		"1700000100,7,5,1,al,cy": false,
+		"1700000100,7,6,1,al,bo": false,
+		"1700000100,,5,1,al,bo":  false,
 	} {
 		j := newJob(&flags{engine: "history", Instrument: "A"}, output.New(output.JSON, io.Discard, io.Discard))
 		t.Cleanup(j.sorter.close)
@@ -106,12 +108,11 @@ func TestAFileWithOneDoubtfulTradeIsNotTakenForTheVenuesOwn(t *testing.T) {
 			t.Fatal(err)
 		}
 		m := j.market("A")
-		m.live.add(tradefile.Trade{Time: 1700000100e9}, "", []string{"al", "bo"}, []string{"", ""})
-		m.live.add(tradefile.Trade{Time: 1700000101e9}, "", []string{"cy", "8"}, []string{"", ""})
+		m.live.add(engines, "", []string{"al", "bo"}, []string{"", ""})
 		err := j.check(t.Context())
 		_, asks := errors.AsType[*tradefile.Proposal](err)
 		if j.isOwn(m) != isOwn || asks == isOwn {
-			t.Errorf("with %s, the market is the venue's own: %t, %v", second, j.isOwn(m), err)
+			t.Errorf("with %q, the market is the venue's own: %t, %v", second, j.isOwn(m), err)
 		}
 	}
 }
