@@ -223,7 +223,7 @@ func markTradesOf(ctx context.Context, history, engine searchable, q *Question, 
 			if err != nil || !does {
 				return err
 			}
-			own, err := copyByID(ctx, engine, e)
+			own, err := copyByID(ctx, history, engine, e)
 			if err == nil && own == nil {
 				own, err = copyBySecond(ctx, history, engine, e)
 			}
@@ -236,8 +236,8 @@ func markTradesOf(ctx context.Context, history, engine searchable, q *Question, 
 	return all.Wait()
 }
 
-// copyByID returns an engine's trade with the id and the amounts of an imported one, or nil.
-func copyByID(ctx context.Context, engine searchable, imported *feedpb.Event) (*feedpb.Found, error) {
+// copyByID returns an engine's trade with the id and the amounts of an imported one, or nil; see imports.ClockSlack.
+func copyByID(ctx context.Context, history, engine searchable, imported *feedpb.Event) (*feedpb.Found, error) {
 	trade := imported.GetTrade()
 	if trade.TradeId == 0 {
 		return nil, nil
@@ -255,6 +255,14 @@ func copyByID(ctx context.Context, engine searchable, imported *feedpb.Event) (*
 		found, err = findTrades(ctx, engine, near, 1, isCopy)
 	}
 	if len(found) == 0 {
+		return nil, err
+	}
+	side := found[0].Event.GetTrade().TakerSide
+	if hasOppositeSide := side != 0 && trade.TakerSide != 0 && side != trade.TakerSide; !hasOppositeSide {
+		return found[0], nil
+	}
+	isOwn, err := isOfOwnVenue(ctx, history, imported.Instrument)
+	if err != nil || !isOwn {
 		return nil, err
 	}
 	return found[0], nil

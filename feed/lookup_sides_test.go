@@ -47,6 +47,20 @@ func TestAnImportedSideIsFoundOnlyWhereTheEngineHasNoOther(t *testing.T) {
 	}
 }
 
+func TestAnotherVenuesSaleIsNotTheEnginesPurchase(t *testing.T) {
+	for side, isFound := range map[feedpb.Side]bool{0: false, feedpb.Side_SIDE_BUY: false, feedpb.Side_SIDE_SELL: true} {
+		history, engine, q := tradesOf(t, "A,1,5,1"), tradesOf(t, "A,1,5,1"), &Question{Lookup: Trades, Instrument: "A"}
+		history.trades[0].GetTrade().TakerSide, engine.trades[0].GetTrade().TakerSide = side, feedpb.Side_SIDE_BUY
+		found, err := history.sheet(t.Context(), Viewer{All: true}, q, newest)
+		if err == nil {
+			err = markTradesOf(t.Context(), history, engine, q, found.entries)
+		}
+		if err != nil || found.entries[0].isLeftOut == isFound {
+			t.Errorf("with the side %v, it should be found: %t; %v", side, isFound, err)
+		}
+	}
+}
+
 // busted is a cluster whose trades were all undone.
 type busted struct{ *traded }
 

@@ -85,6 +85,21 @@ func movedVenue(t *testing.T) (history, spot *store) {
 
 const sharedTrade = "trade 'price': '5', 'quantity': '1', 'takerSide': 'SIDE_BUY', 'tradeId': "
 
+func TestOppositeSidesAreOneTradeOnlyInTheVenuesOwnMarket(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	ownHistory, spot := movedVenue(t)
+	otherHistory := openStore(t, "history")
+	otherHistory.now = spot.now
+	spot.send(sharedTrade+"1", sharedTrade+"2", sharedTrade+"3")
+	for history, want := range map[*store]string{ownHistory: "3 1", otherHistory: "4 0"} {
+		const trade = "trade 'price': '5', 'quantity': '1', 'tradeId': "
+		history.send(sharedTrade+"1", trade+"2", trade+"3, 'takerSide': 'SIDE_SELL'}, 'fields': {'desk': 'x'")
+		both, _ := commonView(t, history.entry, spot.entry)
+		replies{"select count(*), count(fields->>'desk') filter (cluster = 'spot') from trades": want}.check(t, "opposite sides", both)
+	}
+}
+
 func TestAnEnginesBustUndoesImportedSidesOnItsOwnDay(t *testing.T) {
 	long.Scenario(t)
 	t.Parallel()

@@ -79,7 +79,7 @@ func (d *definition) pairs(o overlap, selected string, alikeMax int) string {
 		second = "epoch_us(time) // 1000000"
 		counts = fmt.Sprintf("row_number() OVER (PARTITION BY %s ORDER BY global_seq) AS nth, count(*) OVER (PARTITION BY %[1]s) AS equals", "instrument, price, quantity, "+second)
 	}
-	if second != "NULL" && o.history.mayContinue() {
+	if o.history.mayContinue() {
 		isOwn = "h.instrument IN (" + d.ownMarkets(o.history) + ")"
 	}
 	keyed := func(c *cut, times, ids string) string {
@@ -93,7 +93,7 @@ func (d *definition) pairs(o overlap, selected string, alikeMax int) string {
 		AND CASE WHEN h.is_by_second THEN h.quantity = e.quantity AND (h.trade_id = 0 OR e.trade_id = 0)
 		AND (h.nth - greatest(h.equals - e.equals, 0) = e.nth OR greatest(h.equals, e.equals) <= %d)
 		ELSE coalesce(h.quantity = e.quantity, true) AND abs(epoch_us(h.time) - epoch_us(e.time)) < %d END
-		WHERE h.is_by_second IS NULL OR %s`, selected, h, e, alikeMax, imports.ClockSlack.Microseconds(), isOwn)
+		WHERE h.is_by_second IS NULL AND concat(h.taker_side, e.taker_side) NOT IN ('buysell', 'sellbuy') OR %s`, selected, h, e, alikeMax, imports.ClockSlack.Microseconds(), isOwn)
 }
 
 // repeated defines repeatedMacro.

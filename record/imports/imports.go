@@ -15,7 +15,7 @@ const Ledger = "import"
 const RunGoesOn = "-0.000000000000000001"
 
 // ClockSlack is how far apart an old database and an engine may date one trade. A trade in the cluster history is an engine's
-// trade if it is nearer than that, and has its instrument, id and amounts.
+// trade if it is nearer than that, and has its instrument, id and amounts. It may have the opposite side only in a market with OwnVenue.
 const ClockSlack = time.Minute
 
 // OwnVenue returns the fields with which the importer lists a market of the venue's own history. An engine's market of that name continues it.

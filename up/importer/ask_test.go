@@ -61,7 +61,7 @@ func TestATradeKeepsItsPartiesAndFields(t *testing.T) {
 	if got != `1 "al 7 o-1 0 0.000000000000000001  -3 USD map[desk:north]\n"` {
 		t.Error(got)
 	}
-	succeed(t, server, file, "--columns", "ignore=desk+maker_account+taker_account+maker_order_id+maker_fee+taker_fee+taker_fee_asset", "--replace", "--own-venue=false")
+	succeed(t, server, file, "--columns", "ignore=desk+maker_account+taker_account+maker_order_id+maker_fee+taker_fee+taker_fee_asset", "--replace")
 	if trades = standing(t, to, 0); len(trades) != 1 || trades[0].GetTrade().MakerAccountText != "" {
 		t.Errorf("after a replacement without them: %v", trades)
 	}

@@ -40,7 +40,6 @@ type flags struct {
 	order               string
 	merge, dryRun       bool
 	ownVenue            bool
-	otherVenue          bool // --own-venue=false was given
 	skipsBadRows        bool
 	lists, replace      bool
 	undo                []string
@@ -74,7 +73,7 @@ func Command(format *output.Format, typed []string) *cobra.Command {
 	fs.StringVar(&f.server, "server", "", "`host:port` of a sidecar for imports, instead of --dir")
 	fs.StringVar(&f.tlsDir, "tls-dir", "", "`directory` with tls.crt, tls.key and ca.crt of the role exchange, for --server")
 	fs.StringVar(&f.engine, "engine", engine.ImportEngine, "`name` of the cluster: history, or for another venue's trades one that begins with history-")
-	fs.BoolVar(&f.ownVenue, "own-venue", false, "the trades are your own venue's, so your engine continues their markets (default: if your engine in --dir has one of each file's trades); with =false, their markets stay apart")
+	fs.BoolVar(&f.ownVenue, "own-venue", false, "the trades are your own venue's, so your engine continues their markets (default: if each file overlaps the trades of your engine in --dir, and agrees with them)")
 	fs.BoolVar(&f.dryRun, "dry-run", false, "only check the files and show what was found; no store is read")
 	fs.BoolVar(&f.lists, "list", false, "show the imports, with their numbers")
 	fs.StringSliceVar(&f.undo, "undo", nil, "`imports` to take back, by their numbers or files; any files that you name take their place")
@@ -145,7 +144,9 @@ func (f *flags) converse(cmd *cobra.Command, format output.Format, line commandL
 
 func (f *flags) runOnce(cmd *cobra.Command, p *output.Printer, paths []string) error {
 	f.namesEngine = cmd.Flags().Changed("engine")
-	f.otherVenue = cmd.Flags().Changed("own-venue") && !f.ownVenue
+	if cmd.Flags().Changed("own-venue") && !f.ownVenue {
+		return fmt.Errorf("%w: --own-venue=false: give another venue's trades a cluster of their own, with --engine history-NAME", program.ErrUsage)
+	}
 	if err := cmp.Or(f.checkTask(paths), f.complete()); err != nil {
 		return fmt.Errorf("%w: %w", program.ErrUsage, err)
 	}

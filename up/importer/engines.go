@@ -27,14 +27,15 @@ import (
 const engineTradesMax = 1 << 22
 
 // engineQuery gives an engine's trades in the files' time, and its first hundred of each market, with which a backlog begins.
-// It has the first columns of tradesQuery, then the texts of ids, which our exchange lacks, and the accounts.
+// It has the first columns of tradesQuery, then the texts of ids, which our exchange lacks, the accounts, and the columns of detailsIn without accounts and fields.
 const engineQuery = `WITH first AS (SELECT unnest(min(global_seq, 100)) AS global_seq FROM trades WHERE %[1]s GROUP BY instrument)
 SELECT (global_seq IN (FROM first))::INT, 'trade', instrument, epoch_ns(time), price::VARCHAR, quantity::VARCHAR, taker_side, trade_id::VARCHAR, label, maker, taker,
-  maker_account::VARCHAR, taker_account::VARCHAR FROM trades LEFT JOIN (
+  maker_account::VARCHAR, taker_account::VARCHAR,
+  '', maker_order_id::VARCHAR, maker_fee::VARCHAR, maker_fee_asset, '', taker_order_id::VARCHAR, taker_fee::VARCHAR, taker_fee_asset, '' FROM trades LEFT JOIN (
   SELECT global_seq, trade_text AS label, maker_account_text AS maker, taker_account_text AS taker
   FROM (FROM stored.trades UNION ALL BY NAME SELECT '' AS trade_text, '' AS maker_account_text, '' AS taker_account_text WHERE false) WHERE %[1]s AND (%[2]s OR global_seq IN (FROM first))
 ) USING (global_seq) WHERE %[1]s AND (%[2]s OR global_seq IN (FROM first))
-UNION ALL SELECT 0, 'listing', instrument, 0, lot::VARCHAR, base, quote, '', '', '', '', '', '' FROM instruments WHERE %[1]s`
+UNION ALL SELECT 0, 'listing', instrument, 0, lot::VARCHAR, base, quote, '', '', '', '', '', '', '', '', '', '', '', '', '', '', '' FROM instruments WHERE %[1]s`
 
 // liveMarket is what the engines in --dir have of a market, and how the files compare with that.
 type liveMarket struct {
@@ -43,6 +44,9 @@ type liveMarket struct {
 	lot         decimal.Decimal
 	trades      []*liveTrade
 	byDigest    map[uint64][]*liveTrade // by the repeatDigest of each id, and by the secondDigest
+
+	sharers         map[uint64]bool // the digests of the files that have one of its trades by id, in the same second
+	hasOtherDetails bool            // a new copy of one of its trades has other orders or fees
 
 	differs *row          // a new copy of one of its trades, with another side or other accounts
 	moved   *row          // a new trade with the id and the amounts of one at another time
@@ -55,6 +59,7 @@ type liveTrade struct {
 	time             int64
 	side             record.Side
 	maker, taker     account
+	details          tradefile.Details // only orders and fees
 	hasID, isInFiles bool
 }
 
@@ -79,6 +84,11 @@ func (t *liveTrade) contradicts(r row) bool {
 		return failsCrossed
 	}
 	return failsStraight || r.Side != 0 && r.Side != t.side
+}
+
+func (t *liveTrade) hasOtherDetailsThan(r row) bool {
+	_, agree := tradefile.Trade{Side: t.side, Details: t.details}.DetailsWith(r.Trade)
+	return !agree
 }
 
 // secondDigest stands for a trade without an id.
@@ -149,15 +159,16 @@ func (j *job) takeLive(cluster string, cells []string) (err error) {
 		return fmt.Errorf("it has over %d in the files' time, so end them nearer to its first trade", engineTradesMax)
 	}
 	j.liveRows++
-	m.live.add(r.Trade, cells[8], cells[9:11], cells[11:])
-	return nil
+	r.Details, err = detailsIn(cells[13:], cells[6] == sideNames[0])
+	m.live.add(r.Trade, cells[8], cells[9:11], cells[11:13])
+	return err
 }
 
 func (l *liveMarket) add(t tradefile.Trade, label string, accountTexts, accounts []string) {
 	if l.trades == nil {
-		l.byDigest = make(map[uint64][]*liveTrade)
+		l.byDigest, l.sharers = make(map[uint64][]*liveTrade), make(map[uint64]bool)
 	}
-	own, labelled := &liveTrade{time: t.Time, side: t.Side, hasID: t.ID != ""}, t
+	own, labelled := &liveTrade{time: t.Time, side: t.Side, details: t.Details, hasID: t.ID != ""}, t
 	labelled.ID = cmp.Or(label, t.ID)
 	kept := func(role int) account { // a cell would keep its whole row
 		return account{strings.Clone(accounts[role]), strings.Clone(accountTexts[role])}
@@ -169,10 +180,10 @@ func (l *liveMarket) add(t tradefile.Trade, label string, accountTexts, accounts
 	}
 }
 
-// compare takes each trade that history has after this run. It is the venue's own if the engine has it by its id, in the same second.
-func (l *liveMarket) compare(r row) (isOwn bool) {
+// compare takes each trade that history has after this run.
+func (l *liveMarket) compare(r row) {
 	if l.trades == nil {
-		return false
+		return
 	}
 	var isKnown, agrees bool
 	var away time.Duration
@@ -186,29 +197,58 @@ func (l *liveMarket) compare(r row) (isOwn bool) {
 			continue
 		}
 		away = time.Duration(r.Time - t.time).Abs()
-		if away < imports.ClockSlack {
-			t.isInFiles, isKnown, agrees = true, true, agrees || !t.contradicts(r)
-			isSameSecond := imports.SecondOf(r.Time) == imports.SecondOf(t.time)
-			isOwn = isOwn || isSameSecond && !t.contradicts(r)
+		if away >= imports.ClockSlack {
+			continue
+		}
+		t.isInFiles, isKnown, agrees = true, true, agrees || !t.contradicts(r)
+		l.hasOtherDetails = l.hasOtherDetails || r.series != inStore && t.hasOtherDetailsThan(r)
+		if imports.SecondOf(r.Time) == imports.SecondOf(t.time) && !t.contradicts(r) {
+			l.sharers[r.file] = true
 		}
 	}
 	if isKnown && !agrees && r.series != inStore && l.differs == nil {
 		l.differs = new(r)
 	}
 	if isKnown || r.series == inStore {
-		return isOwn
+		return
 	}
 	l.alone.cover(span{r.Time, r.Time})
 	l.lacksID = l.lacksID || r.ID == ""
 	if away != 0 && l.moved == nil {
 		l.moved, l.movedBy = new(r), away
 	}
-	return isOwn
+}
+
+// nearAlone returns the times in which a new trade that the engine lacks may be one of its trades in another form.
+func (l *liveMarket) nearAlone() span {
+	switch {
+	case l.alone == span{}:
+		return span{}
+	case l.lacksID:
+		return l.alone.widened(imports.ClockSlack.Nanoseconds() - 1)
+	}
+	return l.alone.widened(time.Second.Nanoseconds() - 1)
+}
+
+// missedIn returns a trade of these times that the files lack, or nil.
+func (l *liveMarket) missedIn(times span) *liveTrade {
+	for _, t := range l.trades {
+		if !t.isInFiles && times.has(t.time) {
+			return t
+		}
+	}
+	return nil
+}
+
+// agreesThroughout reports whether the files have all of the engine's trades of their times, as the engine has them.
+func (l *liveMarket) agreesThroughout(times span) bool {
+	times.cover(l.nearAlone())
+	return l.differs == nil && l.moved == nil && !l.hasOtherDetails && l.missedIn(times) == nil
 }
 
 // checkLive refuses new trades that may be the engine's, in a form that would count twice, or that contradicts the engine.
 func (j *job) checkLive(m *market) error {
-	l, margin := &m.live, time.Second
+	l := &m.live
 	if j.endsOwn(m) && l.differs != nil && !j.merge {
 		return fmt.Errorf("%s is a trade that the engine's cluster %s has with another side or other accounts. Check the columns of both, "+
 			"or leave out the rows that the engine has. To store them all the same, give --merge", j.placeOf(*l.differs), l.cluster)
@@ -220,15 +260,11 @@ func (j *job) checkLive(m *market) error {
 		return fmt.Errorf("%s has the id %s and the amounts of a trade %v away, in the engine's cluster %s, so it would count twice. "+
 			"Check --time-zone, or leave out the rows that the engine has. If it is a further trade, give --equal-rows distinct", j.placeOf(*l.moved), l.moved.ID, l.movedBy, l.cluster)
 	}
-	if l.lacksID {
-		margin = imports.ClockSlack
-	}
-	times := l.alone.widened(margin.Nanoseconds() - 1)
-	i := slices.IndexFunc(l.trades, func(t *liveTrade) bool { return !t.isInFiles && times.has(t.time) })
-	if i < 0 || j.merge {
+	missed := l.missedIn(l.nearAlone())
+	if missed == nil || j.merge {
 		return nil
 	}
 	return fmt.Errorf("the files have trades of %s up to %s that the engine's cluster %s lacks, and they lack its trade of %s. "+
 		"If these are the same trades with other times, amounts or ids, they would count twice: export them as the engine has them, or end the files earlier. "+
-		"If they are further trades, give --merge", m.name, timeText(l.alone.Last), l.cluster, timeText(l.trades[i].time))
+		"If they are further trades, give --merge", m.name, timeText(l.alone.Last), l.cluster, timeText(missed.time))
 }

@@ -176,6 +176,7 @@ func (j *job) check(ctx context.Context) error {
 		return j.count(in)
 	})
 	for _, m := range j.marketsOfFiles() {
+		m.takeProofs()
 		err = cmp.Or(err, j.checkMix(m))
 	}
 	for _, s := range j.series {
@@ -193,7 +194,9 @@ func (j *job) check(ctx context.Context) error {
 
 func (j *job) count(in *instant) error {
 	in.market.ids.note(in)
-	j.compareLive(in)
+	for _, r := range in.trades {
+		in.market.live.compare(r)
+	}
 	for _, r := range in.busts {
 		in.market.bustedDigits = max(in.market.bustedDigits, wholeDigits(r.Price))
 	}

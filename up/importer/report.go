@@ -153,7 +153,7 @@ func (j *job) showVenues() {
 		j.print.Line("The trades of %s are your own venue's, so your engine continues their markets.", someOf(own))
 	}
 	if apart != nil && !j.dryRun {
-		j.print.Line("The trades of %s stay apart from your engine's. If they are your own venue's, give --own-venue.", someOf(apart))
+		j.print.Line("The markets of %s stay apart from your engine's, though a trade that both have counts once. If they are your own venue's, give --own-venue.", someOf(apart))
 	}
 }
 

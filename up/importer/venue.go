@@ -13,10 +13,10 @@ import (
 	"github.com/countinghouse/countinghouse/writer/engine"
 )
 
-// mayBeOwn is false for a public dump, and for a market that is stored as another venue's. Only --own-venue changes that.
+// mayBeOwn is false for a public dump, and for a market that is stored apart. Only --own-venue changes that.
 func (j *job) mayBeOwn(m *market) bool {
-	isStoredApart := len(m.kept) > 0 && !m.stored.isOwn
-	isOpen := m.isOfNoDump && !isStoredApart && !j.otherVenue
+	isStored := len(m.kept) > 0 || j.replace && len(m.leaving) > 0
+	isOpen := m.isOfNoDump && (!isStored || m.stored.isOwn)
 	return j.engine == engine.ImportEngine && m.rows > 0 && (isOpen || j.ownVenue)
 }
 
@@ -31,15 +31,14 @@ func (j *job) inheritVenue(f *file, replaced []*entry) {
 	}
 }
 
-// compareLive takes a file for the venue's own if the engine has one of its trades.
+// takeProofs takes a file for the venue's own if it shares a trade with the engine, and nothing speaks against that.
 // Equal names of accounts show nothing, because other venues' customers choose them too.
-func (j *job) compareLive(in *instant) {
-	m := in.market
-	for _, r := range in.trades {
-		isOwn := m.live.compare(r)
-		if isOwn {
-			delete(m.unproven, r.file)
-		}
+func (m *market) takeProofs() {
+	if !m.live.agreesThroughout(m.times) {
+		return
+	}
+	for digest := range m.live.sharers {
+		delete(m.unproven, digest)
 	}
 }
 
@@ -66,21 +65,17 @@ func (j *job) venueChanges() (all []*pb.Listing) {
 	return all
 }
 
-// checkMix refuses to disown an import, and to adopt one whose file is not named.
+// checkMix refuses to adopt an import whose file is not named.
 func (j *job) checkMix(m *market) error {
 	others := those(m.kept, func(e *entry) bool {
 		return !slices.ContainsFunc(j.files, func(f *file) bool { return f.digest == e.Digest })
 	})
 	isAdopted := j.endsOwn(m) && !m.stored.isOwn
-	switch {
-	case j.endsOwn(m) && j.otherVenue:
-		return fmt.Errorf("import %d of %s has your own venue's %s. For another venue's trades, give --engine history-NAME. If that import is another venue's too, first take it back with --undo %s",
-			m.kept[0].number, m.kept[0].label(), m.name, numbersOf(m.kept))
-	case isAdopted && len(others) > 0 && !j.merge:
-		return fmt.Errorf("import %d of %s has %s too, and your engine would continue both. If it is another venue's, give --undo %s, and then import it with --engine history-NAME. "+
-			"If it is your own venue's too, give --merge", others[0].number, others[0].label(), m.name, numbersOf(others))
+	if !isAdopted || len(others) == 0 || j.merge {
+		return nil
 	}
-	return nil
+	return fmt.Errorf("import %d of %s has %s too, and your engine would continue both. If it is another venue's, give --undo %s, and then import it with --engine history-NAME. "+
+		"If it is your own venue's too, give --merge", others[0].number, others[0].label(), m.name, numbersOf(others))
 }
 
 // checkVenue asks before accounts or orders come into history, or trades join a market of the venue's own.
@@ -88,27 +83,25 @@ func (j *job) checkVenue(m *market) error {
 	hasStrangers := m.hasParties && j.engine == engine.ImportEngine && !j.dryRun && !j.endsOwn(m)
 	joinsKnown := m.added > 0 && (m.live.cluster != "" || m.stored.isOwn)
 	isDisowned := m.stored.isOwn && !j.endsOwn(m)
-	isContested := (joinsKnown || isDisowned) && !j.isOwn(m) && !j.otherVenue
-	meansThisCluster := j.replace || len(j.undo) > 0
-	switch {
-	case hasStrangers && (j.otherVenue || meansThisCluster):
-		return fmt.Errorf("%s has accounts or orders, and those of the cluster history count as your engine's. If they are, give --own-venue. "+
-			"Another venue's need --engine history-NAME; first take any earlier import of them back with --undo alone", m.name)
+	isContested := (joinsKnown || isDisowned) && !j.isOwn(m)
+	switch meansThisCluster := j.replace || len(j.undo) > 0; {
 	case !hasStrangers && !isContested:
 		return nil
-	case meansThisCluster && j.endsOwn(m):
-		return fmt.Errorf("the cluster history has your own venue's %s. If these trades are too, give --own-venue. Another venue's need --engine history-NAME", m.name)
 	case meansThisCluster:
-		return j.askVenue(m, tradefile.Answer{If: "they are all another venue's", Flags: []string{"--own-venue=false"}})
+		return fmt.Errorf("nothing shows whose trades these of %s are. If they are your own venue's, give --own-venue. "+
+			"Another venue's need --engine history-NAME; first take any earlier import of them back with --undo alone", m.name)
 	}
-	return j.askVenue(m, j.otherVenues()...)
+	return j.askVenue(m)
 }
 
-func (j *job) askVenue(m *market, apart ...tradefile.Answer) error {
+func (j *job) askVenue(m *market) error {
 	text := "whose trades are these of " + m.name + "?"
-	if len(j.files) > 1 {
+	switch markets := len(j.marketsOfFiles()); {
+	case len(j.files) > 1:
 		text += fmt.Sprintf(" The answer counts for all %d files, so import each venue's with a command of its own", len(j.files))
+	case markets > 1:
+		text += fmt.Sprintf(" The answer counts for all %d instruments", markets)
 	}
 	own := tradefile.Answer{If: "they are all your own venue's, and your engine continues their markets", Flags: []string{"--own-venue"}}
-	return &tradefile.Proposal{Questions: []tradefile.Question{{Text: text, Answers: append([]tradefile.Answer{own}, apart...)}}}
+	return &tradefile.Proposal{Questions: []tradefile.Question{{Text: text, Answers: append([]tradefile.Answer{own}, j.otherVenues()...)}}}
 }

@@ -81,38 +81,51 @@ func TestAFileIsRefusedIfReadersWouldNotKnowTheEnginesTrade(t *testing.T) {
 		j.series, m.rows = []*series{{file: "old.csv"}}, 2
 		m.live.add(trade("7", 5, 0, "", ""), "", []string{"al", "8"}, []string{"", ""})
 		m.live.compare(row{Trade: trade("1", 9, -2*time.Hour, "", "")})
-		isOwn := m.live.compare(row{Trade: last})
-		if got := fmt.Sprint(isOwn, j.checkLive(m)); !strings.Contains(got, want) {
+		m.live.compare(row{Trade: last})
+		if got := fmt.Sprint(len(m.live.sharers) > 0, j.checkLive(m)); !strings.Contains(got, want) {
 			t.Errorf("%+v: %s", last, got)
 		}
 	}
 }
 
-// The engine has the trade 7 of 5 × 1, between al and bo. Another venue can have the same customers, ids and amounts.
-func TestOnlyATradeOfTheEngineShowsAFileToBeTheVenuesOwn(t *testing.T) {
-	const first = "time,id,price,qty,maker_account,taker_account\n1700000001,1,9,1,al,bo\n"
-	engines := tradefile.Trade{ID: "7", Time: 1700000100.4e9, Price: decimal.Decimal{Units: 5}, Quantity: decimal.Decimal{Units: 1}}
-	for second, isOwn := range map[string]bool{
-		"1700000100,7,5,1,al,bo": true,
-		"1700000100,7,5,1,,":     true,
-		"":                       false,
-		"1700000002,2,6,1,bo,al": false,
-		"1700000120,7,5,1,al,bo": false,
-		"1700000100,7,5,1,al,cy": false,
-		"1700000100,7,6,1,al,bo": false,
-		"1700000100,,5,1,al,bo":  false,
+// The engine has the trades 7 and 8 of 5 × 1, between al and bo. Another venue can have the same customers, ids and amounts.
+func TestOnlyTheEnginesTradesShowAFileToBeTheVenuesOwn(t *testing.T) {
+	const first = "time,id,price,qty,maker_account,taker_account,taker_order,taker_fee\n1700000001,1,9,1,al,bo,,\n"
+	const seventh, eighth = "1700000100,7,5,1,al,bo,70,0.10\n", "1700000200,8,5,1,al,bo,,\n"
+	engines := func(id string, time int64) tradefile.Trade {
+		details := tradefile.Pack(tradefile.Party{}, tradefile.Party{Order: id + "0", Fee: "0.1"}, false, "")
+		return tradefile.Trade{ID: id, Time: time, Price: decimal.Decimal{Units: 5}, Quantity: decimal.Decimal{Units: 1}, Details: details}
+	}
+	for rest, isOwn := range map[string]bool{
+		seventh:                                  true,
+		seventh + eighth:                         true,
+		"1700000100,7,5,1,,,,":                   true,
+		"":                                       false,
+		"1700000002,2,6,1,bo,al,,":               false,
+		"1700000120,7,5,1,al,bo,,":               false,
+		"1700000100,7,5,1,al,cy,,":               false,
+		"1700000100,7,6,1,al,bo,,":               false,
+		"1700000100,,5,1,al,bo,,":                false,
+		"1700000100,7,5,1,al,bo,71,":             false,
+		"1700000100,7,5,1,al,bo,,0.2":            false,
+		seventh + "1700000200,8,5,1,al,cy,,":     false,
+		seventh + "1700000200,8,5,1,al,bo,81,":   false,
+		seventh + "1700000200,8,6,1,al,bo,,":     false,
+		seventh + "1700000300,9,6,1,al,bo,,":     false,
+		eighth + "1700000002,7,5,1,al,bo,70,0.1": false,
 	} {
-		j := newJob(&flags{engine: "history", Instrument: "A"}, output.New(output.JSON, io.Discard, io.Discard))
+		j := newJob(&flags{engine: "history", Instrument: "A", merge: true}, output.New(output.JSON, io.Discard, io.Discard))
 		t.Cleanup(j.sorter.close)
-		if err := j.readFile(t.Context(), "old.csv", strings.NewReader(first+second)); err != nil {
+		if err := j.readFile(t.Context(), "old.csv", strings.NewReader(first+rest)); err != nil {
 			t.Fatal(err)
 		}
 		m := j.market("A")
-		m.live.add(engines, "", []string{"al", "bo"}, []string{"", ""})
+		m.live.add(engines("7", 1700000100.4e9), "", []string{"al", "bo"}, []string{"", ""})
+		m.live.add(engines("8", 1700000200.4e9), "", []string{"al", "bo"}, []string{"", ""})
 		err := j.check(t.Context())
 		_, asks := errors.AsType[*tradefile.Proposal](err)
 		if j.isOwn(m) != isOwn || asks == isOwn {
-			t.Errorf("with %q, the market is the venue's own: %t, %v", second, j.isOwn(m), err)
+			t.Errorf("with %q, the market is the venue's own: %t, %v", rest, j.isOwn(m), err)
 		}
 	}
 }
@@ -124,38 +137,35 @@ func TestAMarketsImportsAreOfOneVenue(t *testing.T) {
 		{"", dump, apart},
 		{"--own-venue", own, "give --undo 1, and then import it with --engine history-NAME"},
 		{"--own-venue", dump, continues},
-		{"--own-venue=false", own, "has your own venue's A"},
-		{"--own-venue=false --merge", dump, "take it back with --undo 1"},
-		{"--own-venue=false --undo 1", dump, apart},
+		{"--own-venue=false", own, "with --engine history-NAME"},
+		{"--undo 1", "", "Took back 1 "},
+		{"", dump, apart},
 		{"--own-venue --undo 2", own, continues},
 		{"", dump, "whose trades are these"},
-		{"--undo 3", dump, "b) --own-venue=false"},
+		{"--undo 3", dump, "back with --undo alone"},
 		{"--undo 3", "", "Took back 1 "},
 		{"", dump, apart},
 
 		{"--own-venue", "B.csv" + head + "1700000001,7,1,", continues},
-		{"--undo 5", "B.csv" + head + "1700000001,7,1,", "whose trades are these"},
-		{"--own-venue=false --replace", "B.csv" + head + "1700000001,7,1,", apart},
+		{"--undo 5", "B.csv" + head + "1700000001,7,1,", "nothing shows whose trades"},
+		{"--replace", "B.csv" + head + "1700000001,7,1,", continues},
 	})
 }
 
 // SQL and lookups take an account or an order of history for the engine's of that number or name.
 func TestHistoryHasOnlyTheVenuesOwnAccountsAndOrders(t *testing.T) {
-	const head, asks, refuses = "|time,price,qty,id,maker_account,taker_account|", "b) --engine history-other", "count as your engine's"
+	const head, asks, refuses = "|time,price,qty,id,maker_account,taker_account|", "b) --engine history-other", "nothing shows whose trades"
 	const both, late = "A.csv" + head + "1700000001,5,1,1,900,3", "B.csv" + head + "1700000001,5,1,1,,|1700000002,5,1,2,,3|1700000003,5,1,3,,"
 	takeSteps(t, startSidecar(t), []step{
-		{"--own-venue=false", both, refuses},
+		{"", both, asks},
 		{"", late, asks},
 		{"", "C.csv|time,price,qty,taker_order_id|1700000001,5,1,7", asks},
-		{"--own-venue=false", "C.csv|time,price,qty,maker_order_id|1700000001,5,1,7", refuses},
-		{"--own-venue=false", late, refuses},
+		{"", "C.csv|time,price,qty,maker_order_id|1700000001,5,1,7", asks},
 		{"--columns ignore=maker_account+taker_account", late, "stay apart"},
 		{"--replace", late, refuses},
 		{"--replace --own-venue", late, "your engine continues"},
 		{"--replace", late + "|1700000004,5,1,4,,", "your engine continues"},
 		{"--replace", late, "your engine continues"},
-		{"--own-venue=false --merge", "B.txt|time,price,qty,id|1700000009,5,1,9", "has your own venue's B"},
-		{"--replace --own-venue=false", late, "B has accounts"},
-		{"--replace --own-venue=false --columns ignore=maker_account+taker_account", late, "stay apart"},
+		{"--merge", "B.txt|time,price,qty,id|1700000009,5,1,9", asks},
 	})
 }

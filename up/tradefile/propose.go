@@ -20,7 +20,7 @@ type Proposal struct {
 	Questions []Question `json:"questions,omitempty"`
 }
 
-func (*Proposal) Error() string { return "the file does not say how to read it" }
+func (*Proposal) Error() string { return "the file leaves open how to import it" }
 
 // Column is one of the file's, with the first of its different values.
 type Column struct {

@@ -128,7 +128,7 @@ func (r importRig) besideAnEngine() {
 	// The engine has numbers beside the file's texts. It has t-3 before the import. After it, it gets t-4 without its fee,
 	// and the second of two equal trades that lack ids in the file.
 	const cy = `, "takerSide": "buy", "takerAccount": 77, "takerAccountText": "cy"`
-	publish(3, "14:00:00", `, "tradeText": "t-3"`+cy)
+	publish(3, "14:00:00", `, "tradeText": "t-3", "makerOrderId": 30, "makerFee": "0.1"`+cy)
 	save := func(text string) []string {
 		check(r.T, os.WriteFile(own, []byte("id,time,price,qty,taker_account,taker_fee,note\n"+text), 0o600))
 		return []string{"import", "--dir", dir, "--instrument", "A", "--own-venue", "--columns", "fields=note", own}
@@ -140,6 +140,10 @@ func (r importRig) besideAnEngine() {
 	check(r.T, os.WriteFile(own, []byte("id,time (UTC),price,qty,taker_side\nt-3,2025-01-02 14:00,3,1,sell"), 0o600))
 	r.fails("whose trades are these", "import", "--dir", dir, "--instrument", "A", own)
 	r.fails("another side or other accounts", "import", "--dir", dir, "--instrument", "A", "--own-venue", own)
+	for _, orderAndFee := range []string{"31,0.1", "30,0.2"} {
+		check(r.T, os.WriteFile(own, []byte("id,time (UTC),price,qty,maker_order,maker_fee\nt-3,2025-01-02 14:00,3,1,"+orderAndFee), 0o600))
+		r.fails("whose trades are these", "import", "--dir", dir, "--instrument", "A", own)
+	}
 	for range 2 {
 		check(r.T, r.command("countinghouse", append(save(texts), "--time-zone", "UTC")...).Run())
 	}
@@ -186,9 +190,10 @@ func (r importRig) besideAnEngine() {
 		r.Errorf("after the undo, the markets are %s", got)
 	}
 
-	// Another venue has a trade that equals the engine's trade 5, without an id.
-	check(r.T, os.WriteFile(own, []byte("time (UTC),price,qty\n2025-01-02 16:00,5,1\n"), 0o600))
-	check(r.T, r.command("countinghouse", "import", "--dir", dir, "--instrument", "A", "--own-venue=false", own).Run())
+	// Kraken has a trade that equals the engine's trade 5, without an id.
+	kraken := filepath.Join(r.TempDir(), "XBTUSD.csv")
+	check(r.T, os.WriteFile(kraken, []byte("1735833600,5,1\n"), 0o600))
+	check(r.T, r.command("countinghouse", "import", "--dir", dir, "--instrument", "A", kraken).Run())
 	if got := *sql.table("select count(*)::text from trades where instrument = 'A'").Rows[0][0]; got != "6" {
 		r.Errorf("%s trades are shown of both venues", got)
 	}
@@ -197,6 +202,7 @@ func (r importRig) besideAnEngine() {
 	expectSum("5.00")
 
 	// A file of no stated venue comes before the engine has its market, and then an equal trade of the engine.
+	check(r.T, os.WriteFile(own, []byte("time (UTC),price,qty\n2025-01-02 16:00,5,1\n"), 0o600))
 	check(r.T, r.command("countinghouse", "import", "--dir", dir, "--instrument", "B", own).Run())
 	answer, err = http.Post("http://"+up.HTTP+"/v1/publish", "application/json", strings.NewReader(`{"durable": true, "transactions": [
 		{"sequence": 7, "time": "2025-01-02T16:00:00.5Z", "events": [{"instrument": "B", "trade": {"tradeId": 6, "price": "5", "quantity": "1"}}]}]}`))
