@@ -45,8 +45,8 @@ type liveMarket struct {
 	trades      []*liveTrade
 	byDigest    map[uint64][]*liveTrade // by the repeatDigest of each id, and by the secondDigest
 
-	sharers         map[uint64]bool // the digests of the files that have one of its trades by id, in the same second
-	hasOtherDetails bool            // a new copy of one of its trades has other orders or fees
+	sharers    map[uint64]bool // the digests of the files that have one of its trades by id, in the same second
+	isDoubtful bool            // a new copy of one of its trades may contradict it
 
 	differs *row          // a new copy of one of its trades, with another side or other accounts
 	moved   *row          // a new trade with the id and the amounts of one at another time
@@ -72,11 +72,24 @@ func (a account) excludes(imported string) bool {
 	return imported != "" && slices.ContainsFunc(a[:], hasItsForm) && !slices.Contains(a[:], imported)
 }
 
+// mayExclude reports whether a file's account may be another one.
+func (a account) mayExclude(imported string) bool {
+	return imported != "" && a != account{} && !slices.Contains(a[:], imported)
+}
+
 // contradicts reports whether a copy of the trade has another side or another account.
-func (t *liveTrade) contradicts(r row) bool {
+func (t *liveTrade) contradicts(r row) bool { return t.differsFrom(r, account.excludes) }
+
+// mayContradict also counts other orders and fees, and accounts in another form.
+func (t *liveTrade) mayContradict(r row) bool {
+	_, agree := tradefile.Trade{Side: t.side, Details: t.details}.DetailsWith(r.Trade)
+	return !agree || t.differsFrom(r, account.mayExclude)
+}
+
+func (t *liveTrade) differsFrom(r row, isOther func(account, string) bool) bool {
 	maker, taker, areBuyerAndSeller, _ := r.Details.Unpack()
-	failsStraight := t.maker.excludes(maker.Account) || t.taker.excludes(taker.Account)
-	failsCrossed := t.maker.excludes(taker.Account) || t.taker.excludes(maker.Account)
+	failsStraight := isOther(t.maker, maker.Account) || isOther(t.taker, taker.Account)
+	failsCrossed := isOther(t.maker, taker.Account) || isOther(t.taker, maker.Account)
 	switch {
 	case t.side == 0:
 		return failsStraight && failsCrossed
@@ -84,11 +97,6 @@ func (t *liveTrade) contradicts(r row) bool {
 		return failsCrossed
 	}
 	return failsStraight || r.Side != 0 && r.Side != t.side
-}
-
-func (t *liveTrade) hasOtherDetailsThan(r row) bool {
-	_, agree := tradefile.Trade{Side: t.side, Details: t.details}.DetailsWith(r.Trade)
-	return !agree
 }
 
 // secondDigest stands for a trade without an id.
@@ -102,22 +110,36 @@ func (j *job) readEngines(ctx context.Context) error {
 	if j.dir == "" || !slices.ContainsFunc(j.markets, j.mayBeOwn) {
 		return nil
 	}
-	list := filepath.Join(j.dir, updir.ListName)
-	survey, err := updir.Load(list)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
 	var names []string
 	var times span
 	for _, m := range those(j.markets, j.mayBeOwn) {
 		names = append(names, m.name)
 		times.cover(m.near())
 	}
+	query := func(within string) string {
+		return fmt.Sprintf(engineQuery, within+" AND "+among(names), during(times))
+	}
+	err := j.askEngines(ctx, query, j.takeLive)
+	if err != nil || !slices.ContainsFunc(j.markets, j.mayBeRenamed) {
+		return err
+	}
+	return j.readOtherMarkets(ctx)
+}
+
+// askEngines runs a query on each engine in --dir. within selects the rows of its cluster.
+func (j *job) askEngines(ctx context.Context, query func(within string) string, take func(cluster string, cells []string) error) error {
+	list := filepath.Join(j.dir, updir.ListName)
+	survey, err := updir.Load(list)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
 	var asSent string // the engine's trades must not borrow from earlier imports
 	if slices.ContainsFunc(survey.Clusters, func(c clusters.Cluster) bool { return c.Name == clusters.ImportsName }) {
 		asSent = "SET skip_clusters = " + sqlText(clusters.ImportsName) + ";\n"
 	}
-	for _, c := range slices.DeleteFunc(survey.Clusters, clusters.Cluster.IsForImports) {
+	engines := slices.DeleteFunc(survey.Clusters, clusters.Cluster.IsForImports)
+	j.engines = len(engines)
+	for _, c := range engines {
 		source, first, within := []string{"--clusters", list}, asSent, "cluster = "+sqlText(c.Name)
 		home := filepath.Dir(c.LakeDir())
 		isAtHome := updir.MayExist(filepath.Join(home, engine.OutboxName))
@@ -126,8 +148,7 @@ func (j *job) readEngines(ctx context.Context) error {
 		} else if !updir.MayExist(list) { // a lone engine has no entry yet
 			source, first, within = []string{"--lake", c.Lake, "--shards", c.Shards}, "", "true"
 		}
-		query := first + fmt.Sprintf(engineQuery, within+" AND "+among(names), during(times))
-		if err := runQuery(ctx, source, query, func(cells []string) error { return j.takeLive(c.Name, cells) }); err != nil {
+		if err := runQuery(ctx, source, first+query(within), func(cells []string) error { return take(c.Name, cells) }); err != nil {
 			return fmt.Errorf("compare with the trades of the engine in %s: %w. Start up, or give --engine history-NAME if the files are another venue's", c.Name, err)
 		}
 	}
@@ -201,7 +222,7 @@ func (l *liveMarket) compare(r row) {
 			continue
 		}
 		t.isInFiles, isKnown, agrees = true, true, agrees || !t.contradicts(r)
-		l.hasOtherDetails = l.hasOtherDetails || r.series != inStore && t.hasOtherDetailsThan(r)
+		l.isDoubtful = l.isDoubtful || r.series != inStore && t.mayContradict(r)
 		if imports.SecondOf(r.Time) == imports.SecondOf(t.time) && !t.contradicts(r) {
 			l.sharers[r.file] = true
 		}
@@ -243,7 +264,7 @@ func (l *liveMarket) missedIn(times span) *liveTrade {
 // agreesThroughout reports whether the files have all of the engine's trades of their times, as the engine has them.
 func (l *liveMarket) agreesThroughout(times span) bool {
 	times.cover(l.nearAlone())
-	return l.differs == nil && l.moved == nil && !l.hasOtherDetails && l.missedIn(times) == nil
+	return l.differs == nil && l.moved == nil && !l.isDoubtful && l.missedIn(times) == nil
 }
 
 // checkLive refuses new trades that may be the engine's, in a form that would count twice, or that contradicts the engine.

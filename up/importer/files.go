@@ -83,6 +83,9 @@ func (j *job) readFile(ctx context.Context, name string, from io.Reader) (err er
 		j.endSeries(s, f)
 	}
 	j.files, j.byDigest[f.digest] = append(j.files, f), f.entry()
+	for _, s := range f.series {
+		s.market.files = append(s.market.files, j.byDigest[f.digest])
+	}
 	j.showFile(f.Found)
 	return nil
 }
@@ -143,7 +146,7 @@ func (j *job) endSeries(s *series, f *file) {
 
 // entry has complete claims only after job.check. They are sorted by instrument.
 func (f *file) entry() *entry {
-	e := &entry{Path: pathOf(f.Name), Digest: f.digest, Checksum: f.Checksum, Rows: f.Rows, LacksZone: f.LacksZone}
+	e := &entry{Path: pathOf(f.Name), Digest: f.digest, Checksum: f.Checksum, Rows: f.Rows, LacksZone: f.LacksZone, Venue: f.Venue}
 	for _, s := range f.series {
 		s.claim.Instrument = s.market.name
 		e.Claims = append(e.Claims, s.claim)

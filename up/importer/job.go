@@ -48,8 +48,10 @@ type job struct {
 	comparedAt uint64 // its sequence number then
 	ledger     ledger
 	terms      map[string]terms
-	storedRows int64    // that were read
-	liveRows   int      // of those, the engines' that are compared
+	storedRows int64 // that were read
+	liveRows   int   // of those, the engines' that are compared
+	engines    int   // in --dir, if they were read
+	others     otherMarkets
 	sieve      *sieve   // nil until a stored trade lies beyond its market's window
 	undone     []*entry // the imports that this run takes back
 
@@ -176,8 +178,8 @@ func (j *job) check(ctx context.Context) error {
 		return j.count(in)
 	})
 	for _, m := range j.marketsOfFiles() {
-		m.takeProofs()
-		err = cmp.Or(err, j.checkMix(m))
+		j.takeProofs(m)
+		err = cmp.Or(err, j.checkMix(m), j.checkDumps(m))
 	}
 	for _, s := range j.series {
 		err = cmp.Or(err, j.checkOverlap(s))
@@ -201,7 +203,7 @@ func (j *job) count(in *instant) error {
 		in.market.bustedDigits = max(in.market.bustedDigits, wholeDigits(r.Price))
 	}
 	for _, r := range in.added() {
-		if err := cmp.Or(in.market.count(r.Trade), j.checkZone(in.market, r)); err != nil {
+		if err := cmp.Or(in.market.count(r.Trade), j.checkZone(in.market, r), j.checkName(in.market, r)); err != nil {
 			return fmt.Errorf("%s: %w", j.placeOf(r), err)
 		}
 	}

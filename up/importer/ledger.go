@@ -41,6 +41,7 @@ type entry struct {
 	Checksum  uint64  `json:"checksum,string"` // of its bytes
 	Rows      int64   `json:"rows"`
 	LacksZone bool    `json:"lacksZone,omitempty"`
+	Venue     string  `json:"venue,omitempty"` // of a public dump
 	Claims    []claim `json:"claims"`
 
 	number   int  // from 1, in the order of the notes

@@ -47,6 +47,7 @@ type market struct {
 	unproven   map[uint64]bool // the digests of its files that nothing shows to be the venue's own
 	live       liveMarket
 	kept       []*entry // the ended imports of the market that stay
+	files      []*entry
 
 	added           int64
 	quantity, value sum // of the new trades

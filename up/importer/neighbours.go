@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/countinghouse/countinghouse/recorder/lakehead"
 	"github.com/countinghouse/countinghouse/up/tradefile"
@@ -33,8 +32,8 @@ func (j *job) otherVenues() []tradefile.Answer {
 		unused = fmt.Sprint(prefix, "other-", n)
 	}
 	answers := []tradefile.Answer{{If: "they are all of another venue, which has no cluster yet", Flags: []string{"--engine", unused}}}
-	if len(taken) > 0 {
-		answers = append(answers, tradefile.Answer{If: "their venue has one of the clusters " + strings.Join(taken, ", "), Flags: []string{"--engine", "CLUSTER"}, Blank: "CLUSTER"})
+	for _, name := range taken {
+		answers = append(answers, tradefile.Answer{If: "their venue has that cluster", Flags: []string{"--engine", name}})
 	}
 	return answers
 }

@@ -242,7 +242,7 @@ func (p *publisher) flush(ctx context.Context) error {
 	p.next, p.events = nil, 0
 	p.sending.Go(func() error {
 		_, err := call(ctx, p.to.Publish, req)
-		if err == nil {
+		if err == nil && done > 0 {
 			p.print.Progress("done with %s of %s trades", output.Count(done), output.Count(p.added+p.busted))
 		}
 		return err

@@ -150,10 +150,10 @@ func (j *job) showVenues() {
 		}
 	}
 	if own != nil {
-		j.print.Line("The trades of %s are your own venue's, so your engine continues their markets.", someOf(own))
+		j.print.Line("The trades of %s are your own venue's, so your engine continues their markets, under the same names.", someOf(own))
 	}
 	if apart != nil && !j.dryRun {
-		j.print.Line("The markets of %s stay apart from your engine's, though a trade that both have counts once. If they are your own venue's, give --own-venue.", someOf(apart))
+		j.print.Line("The markets of %s stay apart from your engine's, though a trade that both have by its id counts once. If they are your own venue's, give --own-venue.", someOf(apart))
 	}
 }
 

@@ -94,16 +94,16 @@ func (j *job) checkOwner(state *pb.Status, place string, mayClaim bool) error {
 	case state.Engine == j.engine:
 		return nil
 	case state.Engine != "" || state.Sequence > 0:
-		return errOtherOwner(place, fmt.Sprintf("it has %d transactions of the engine %q", state.Sequence, state.Engine))
+		return j.errOtherOwner(place, fmt.Sprintf("it has %d transactions of the engine %q", state.Sequence, state.Engine))
 	case !mayClaim:
-		return errOtherOwner(place, "it may be waiting for an engine; if not, add --engine "+j.engine)
+		return j.errOtherOwner(place, "it may be waiting for an engine; if not, add --engine "+j.engine)
 	}
 	return nil
 }
 
-func errOtherOwner(place, why string) error {
+func (j *job) errOtherOwner(place, why string) error {
 	return fmt.Errorf("%w: %s is not for this import: %s. An import needs a cluster of its own, so that it spends no engine's numbers: "+
-		"give the --dir of up, or start another sidecar with --engine history", program.ErrUsage, place, why)
+		"give the --dir of up, or start another sidecar with --engine %s", program.ErrUsage, place, why, j.engine)
 }
 
 // prepareDirectory fails early, before the files are read.
@@ -170,7 +170,7 @@ func (j *job) connect(ctx context.Context, log *slog.Logger) (_ *store, err erro
 		return nil, program.Exit(program.ExitUnavailable, fmt.Errorf("no sidecar answers gRPC at %s: %w", j.server, err))
 	}
 	if err != nil {
-		return nil, errOtherOwner(j.server, status.Convert(err).Message())
+		return nil, j.errOtherOwner(j.server, status.Convert(err).Message())
 	}
 	return &store{sidecarCalls: remote{client}, feed: events}, j.checkOwner(state, j.server, j.namesEngine)
 }

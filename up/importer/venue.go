@@ -4,8 +4,10 @@ package importer
 // Only such a market has accounts and orders in the cluster history, because readers take those for the engine's.
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/countinghouse/countinghouse/record/imports"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
@@ -32,9 +34,9 @@ func (j *job) inheritVenue(f *file, replaced []*entry) {
 }
 
 // takeProofs takes a file for the venue's own if it shares a trade with the engine, and nothing speaks against that.
-// Equal names of accounts show nothing, because other venues' customers choose them too.
-func (m *market) takeProofs() {
-	if !m.live.agreesThroughout(m.times) {
+// Equal names of accounts show nothing, because other venues' customers choose them too. Of several engines, one may be for tests.
+func (j *job) takeProofs(m *market) {
+	if j.engines > 1 || !m.live.agreesThroughout(m.times) {
 		return
 	}
 	for digest := range m.live.sharers {
@@ -78,6 +80,25 @@ func (j *job) checkMix(m *market) error {
 		"If it is your own venue's too, give --merge", others[0].number, others[0].label(), m.name, numbersOf(others))
 }
 
+// checkDumps refuses to make one market of two venues' public dumps.
+func (j *job) checkDumps(m *market) error {
+	if j.merge || m.added == 0 {
+		return nil
+	}
+	var first *entry
+	for _, e := range slices.Concat(m.kept, m.files) {
+		if e.Venue == "" {
+			continue
+		}
+		first = cmp.Or(first, e)
+		if e.Venue != first.Venue {
+			return fmt.Errorf("%s has the layout of %s, and %s that of %s, so %s would be a market of two venues. Import the second by itself, with --engine history-%s. If it is one market, give --merge",
+				first.label(), first.Venue, e.label(), e.Venue, m.name, strings.ReplaceAll(strings.ToLower(e.Venue), " ", "-"))
+		}
+	}
+	return nil
+}
+
 // checkVenue asks before accounts or orders come into history, or trades join a market of the venue's own.
 func (j *job) checkVenue(m *market) error {
 	hasStrangers := m.hasParties && j.engine == engine.ImportEngine && !j.dryRun && !j.endsOwn(m)
@@ -98,10 +119,16 @@ func (j *job) askVenue(m *market) error {
 	text := "whose trades are these of " + m.name + "?"
 	switch markets := len(j.marketsOfFiles()); {
 	case len(j.files) > 1:
-		text += fmt.Sprintf(" The answer counts for all %d files, so import each venue's with a command of its own", len(j.files))
+		text += fmt.Sprintf(" The answer counts for all %d files, so import each venue's with a command of its own.", len(j.files))
 	case markets > 1:
-		text += fmt.Sprintf(" The answer counts for all %d instruments", markets)
+		text += fmt.Sprintf(" The answer counts for all %d instruments.", markets)
 	}
 	own := tradefile.Answer{If: "they are all your own venue's, and your engine continues their markets", Flags: []string{"--own-venue"}}
-	return &tradefile.Proposal{Questions: []tradefile.Question{{Text: text, Answers: append([]tradefile.Answer{own}, j.otherVenues()...)}}}
+	answers := []tradefile.Answer{own}
+	if j.server == "" {
+		answers = append(answers, j.otherVenues()...)
+	} else {
+		text += " Another venue's need a sidecar of their own: start one with --engine history-other, and name it in --server."
+	}
+	return &tradefile.Proposal{Questions: []tradefile.Question{{Text: text, Answers: answers}}}
 }

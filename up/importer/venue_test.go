@@ -104,6 +104,7 @@ func TestOnlyTheEnginesTradesShowAFileToBeTheVenuesOwn(t *testing.T) {
 		"1700000002,2,6,1,bo,al,,":               false,
 		"1700000120,7,5,1,al,bo,,":               false,
 		"1700000100,7,5,1,al,cy,,":               false,
+		"1700000100,7,5,1,al,9,,":                false,
 		"1700000100,7,6,1,al,bo,,":               false,
 		"1700000100,,5,1,al,bo,,":                false,
 		"1700000100,7,5,1,al,bo,71,":             false,
@@ -154,7 +155,7 @@ func TestAMarketsImportsAreOfOneVenue(t *testing.T) {
 
 // SQL and lookups take an account or an order of history for the engine's of that number or name.
 func TestHistoryHasOnlyTheVenuesOwnAccountsAndOrders(t *testing.T) {
-	const head, asks, refuses = "|time,price,qty,id,maker_account,taker_account|", "b) --engine history-other", "nothing shows whose trades"
+	const head, asks, refuses = "|time,price,qty,id,maker_account,taker_account|", "whose trades are these", "nothing shows whose trades"
 	const both, late = "A.csv" + head + "1700000001,5,1,1,900,3", "B.csv" + head + "1700000001,5,1,1,,|1700000002,5,1,2,,3|1700000003,5,1,3,,"
 	takeSteps(t, startSidecar(t), []step{
 		{"", both, asks},
@@ -168,4 +169,31 @@ func TestHistoryHasOnlyTheVenuesOwnAccountsAndOrders(t *testing.T) {
 		{"--replace", late, "your engine continues"},
 		{"--merge", "B.txt|time,price,qty,id|1700000009,5,1,9", asks},
 	})
+}
+
+func TestDumpsOfTwoVenuesAreNotOneMarket(t *testing.T) {
+	const spot, spotSums = "ABCUSDT-trades-2023-11.csv|1,5,1,5,1700000001000,true,true", "ABCUSDT-aggTrades-2023-12.csv|1,5,1,1,1,1702000001000,true,true"
+	const futures = "ABCUSDT-trades-2024-01.csv|1,5,1,5,1705000001000,true"
+	const bybit = "ABCUSDT_2024-02.csv|id,timestamp,price,volume,side|1,1707000001000,5,1,buy"
+	server := startSidecar(t)
+	takeSteps(t, server, []step{
+		{"", spot, "Stored 1 "},
+		{"", spotSums, "Stored 1 "},
+		{"", futures, "--engine history-binance-futures"},
+		{"", bybit, "--engine history-bybit-spot"},
+		{"--merge", bybit, "Stored 1 "},
+		{"", spot, "Skipped 1 "},
+		{"--instrument B", futures, "Stored 1 "},
+	})
+	if _, out := execute(t, "--dry-run", save(spot), save(futures)); !strings.Contains(out, "--engine history-binance-futures") {
+		t.Errorf("in one command: %s", out)
+	}
+}
+
+func TestAnotherVenueNeedsAnotherSidecar(t *testing.T) {
+	server := startSidecar(t)
+	takeSteps(t, server, []step{{"", "A.csv|time,price,qty,maker_account|1700000001,5,1,al", "a sidecar of their own"}})
+	if _, out := execute(t, "--server", server, "--engine", "history-other", "A.csv"); !strings.Contains(out, "sidecar with --engine history-other") {
+		t.Error(out)
+	}
 }

@@ -141,7 +141,7 @@ func (r *reader) columnsOf(head *table.Head) *columns {
 		delete(c.given, roles[side].name)
 	}
 	maps.Copy(c.given, r.Columns)
-	r.found.Dump, head.Spare = known.name, known.spare
+	r.found.Dump, r.found.Venue, head.Spare = known.name, known.venue, known.spare
 	for _, name := range c.names {
 		if head.Nests {
 			name = lastPart(name)

@@ -9,25 +9,36 @@ import (
 
 // dump is a venue's public layout. Its other columns are known not to matter.
 type dump struct {
+	venue         string // one name means one market in all its layouts
 	name, columns string
 	first, file   *regexp.Regexp // match the header or else the first row, with spaces between its cells, and the file's name
 	spare         int            // cells that the header does not name
 }
 
-func known(name, first, columns string) dump {
-	return dump{name: name, columns: columns, first: regexp.MustCompile("^(" + first + ")$")}
+func known(venue, name, first, columns string) dump {
+	return dump{venue: venue, name: name, columns: columns, first: regexp.MustCompile("^(" + first + ")$")}
 }
 
 // Binance's spot files have one truth value more than those of its futures.
+const (
+	binanceTrades = `(?i)((\d\S* ){5}(true|false)|id price qty (quote|base)_qty time is_buyer_maker)`
+	binanceSums   = `(?i)((-?\d\S* ){6}(true|false)|agg_trade_id price quantity first_trade_id last_trade_id transact_time is_buyer_maker)`
+	binanceSpot   = ` (true|false|is_best_match)`
+
+	binanceTradesColumns = "id=1 price=2 quantity=3 time=5 buyer-is-maker=6"
+	binanceSumsColumns   = "id=1 price=2 quantity=3 time=6 buyer-is-maker=7"
+)
+
 var dumps = []dump{
-	known("Binance trades", `(?i)(\d\S* ){5}(true|false)( true| false)?|id price qty (quote|base)_qty time is_buyer_maker( is_best_match)?`, "id=1 price=2 quantity=3 time=5 buyer-is-maker=6"),
-	known("Binance aggTrades", `(?i)(-?\d\S* ){6}(true|false)( true| false)?|agg_trade_id price quantity first_trade_id last_trade_id transact_time is_buyer_maker( is_best_match)?`,
-		"id=1 price=2 quantity=3 time=6 buyer-is-maker=7"),
-	known("Bybit derivatives", `timestamp symbol side size price tickDirection trdMatchID grossValue homeNotional foreignNotional( RPI)?`, "time=1 instrument=2 side=3 quantity=4 price=5 id=7"),
-	{name: "Bybit spot", first: regexp.MustCompile(`^id timestamp price volume side( rpi)?$`), columns: "id=1 time=2 price=3 quantity=4 side=5", spare: 1},
-	{name: krakenQuarterly, first: regexp.MustCompile(`^Price Volume Timestamp Type Miscellaneous Trade ID$`), columns: "price=1 quantity=2 time=3 side=4 id=7", spare: 1},
+	known("Binance spot", "Binance trades", binanceTrades+binanceSpot, binanceTradesColumns),
+	known("Binance spot", "Binance aggTrades", binanceSums+binanceSpot, binanceSumsColumns),
+	known("Binance futures", "Binance trades", binanceTrades, binanceTradesColumns),
+	known("Binance futures", "Binance aggTrades", binanceSums, binanceSumsColumns),
+	known("Bybit derivatives", "Bybit derivatives", `timestamp symbol side size price tickDirection trdMatchID grossValue homeNotional foreignNotional( RPI)?`, "time=1 instrument=2 side=3 quantity=4 price=5 id=7"),
+	{venue: "Bybit spot", name: "Bybit spot", first: regexp.MustCompile(`^id timestamp price volume side( rpi)?$`), columns: "id=1 time=2 price=3 quantity=4 side=5", spare: 1},
+	{venue: "Kraken", name: krakenQuarterly, first: regexp.MustCompile(`^Price Volume Timestamp Type Miscellaneous Trade ID$`), columns: "price=1 quantity=2 time=3 side=4 id=7", spare: 1},
 	// These three numbers could be anybody's, in another order, so the name must be Kraken's too.
-	{name: "Kraken", first: regexp.MustCompile(`^\d{10}([.,]\d+)? \d\S* \d\S*$`), columns: "time=1 price=2 quantity=3", file: regexp.MustCompile(`^[A-Z0-9.]+(USD|EUR|GBP|CAD|JPY|CHF|AUD|AED|XBT|BTC|ETH|DAI|DOT|SOL|POL)[A-Z0-9]{0,2}[._ ]`)},
+	{venue: "Kraken", name: "Kraken", first: regexp.MustCompile(`^\d{10}([.,]\d+)? \d\S* \d\S*$`), columns: "time=1 price=2 quantity=3", file: regexp.MustCompile(`^[A-Z0-9.]+(USD|EUR|GBP|CAD|JPY|CHF|AUD|AED|XBT|BTC|ETH|DAI|DOT|SOL|POL)[A-Z0-9]{0,2}[._ ]`)},
 }
 
 // krakenQuarterly has a header that leaves out the fifth of its columns.

@@ -73,6 +73,8 @@ type Found struct {
 	LeftOut []Cause `json:"leftOut,omitempty"`
 	// Rounded counts the prices and quantities that Options.Round has changed.
 	Rounded int64 `json:"rounded,omitempty"`
+	// Venue is that of Dump. Spot and futures count as two.
+	Venue string `json:"-"`
 	// LacksZone says that a time was read in Options.Zone.
 	LacksZone bool `json:"-"`
 	// Checksum is that of the file's bytes, with their number.

@@ -212,6 +212,28 @@ func (r importRig) besideAnEngine() {
 	expectFound("trades?instrument=B", 2)
 }
 
+// Both engines have the trade 7, each in a market of its own.
+func (r importRig) besideTwoEngines() {
+	dir := r.TempDir()
+	up := r.serve("up", "--dir", dir, "--engine", "spot", "--engine", "staging", "--pg-listen", anyPort)
+	for engine, instrument := range map[string]string{"spot": "BTC-USD", "staging": "TST-USD"} {
+		answer, err := http.Post("http://"+up.HTTP+"/v1/publish", "application/json", strings.NewReader(fmt.Sprintf(`{"engine": %q, "durable": true, "transactions": [
+			{"sequence": 1, "time": "2025-01-02T12:00:00Z", "events": [{"instrument": %q, "trade": {"tradeId": 7, "price": "5", "quantity": "1"}}]}]}`, engine, instrument)))
+		check(r.T, err)
+		check(r.T, answer.Body.Close())
+	}
+	load := func(instrument, row string, more ...string) []string {
+		file := filepath.Join(r.TempDir(), "old.csv")
+		check(r.T, os.WriteFile(file, []byte("id,time (UTC),price,qty\n"+row), 0o600))
+		return append([]string{"import", "--dir", dir, "--instrument", instrument, file}, more...)
+	}
+	const shared, earlier = "7,2025-01-02 12:00,5,1", "7,2025-01-01 12:00,5,1"
+	r.fails("whose trades are these", load("TST-USD", shared)...)
+	r.fails("your engine has BTC-USD", load("btcusd", earlier, "--own-venue")...)
+	r.fails("would count twice", load("XBTUSD", shared, "--own-venue")...)
+	check(r.T, r.command("countinghouse", load("DELISTED", earlier, "--own-venue")...).Run())
+}
+
 func (r importRig) ofOtherVenues() {
 	dir := r.TempDir()
 	save := func(id int) string {
@@ -228,6 +250,7 @@ func (r importRig) ofOtherVenues() {
 	check(r.T, r.command("countinghouse", "import", "--dir", dir, "--engine", "history-other", "--list").Run())
 	r.fails("--engine history-other --undo 1`", "import", "--dir", dir, "--own-venue", save(1))
 	r.fails("--engine history-other-2 ", "import", "--dir", dir, save(2))
+	r.fails("c) --engine history-other if", "import", "--dir", dir, save(2))
 	r.fails("The answer counts for all 2 files", "import", "--dir", dir, save(2), save(3))
 }
 
@@ -343,6 +366,10 @@ func TestImportGoesOnFromWhatIsStored(t *testing.T) {
 	t.Run("beside an engine", func(t *testing.T) {
 		t.Parallel()
 		importRig{t, bin}.besideAnEngine()
+	})
+	t.Run("beside two engines", func(t *testing.T) {
+		t.Parallel()
+		importRig{t, bin}.besideTwoEngines()
 	})
 	t.Run("of other venues", func(t *testing.T) {
 		t.Parallel()
