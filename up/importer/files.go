@@ -20,6 +20,7 @@ type file struct {
 	series     []*series
 	digest     uint64 // see entry
 	hasDetails bool
+	halves     halves
 }
 
 // series is the trades of one instrument in one file.
@@ -28,6 +29,7 @@ type series struct {
 	index  int32
 	digest uint64 // see origin.file
 	market *market
+	halves *halves // of its file
 	rows   int
 	opener tradefile.Trade // the earliest
 	closer tradefile.Trade // the latest
@@ -69,7 +71,7 @@ func (j *job) readFile(ctx context.Context, name string, from io.Reader) (err er
 			if err := j.checkInstrument(instrument); err != nil {
 				return err
 			}
-			s = &series{file: name, index: int32(len(j.series)), market: j.market(instrument), opener: t, previous: t}
+			s = &series{file: name, index: int32(len(j.series)), market: j.market(instrument), halves: &f.halves, opener: t, previous: t}
 			own[s.market.name], f.series, j.series = s, append(f.series, s), append(j.series, s)
 		}
 		f.digest += digestOf(t)

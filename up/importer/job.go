@@ -184,6 +184,9 @@ func (j *job) check(ctx context.Context) error {
 	for _, s := range j.series {
 		err = cmp.Or(err, j.checkOverlap(s))
 	}
+	for _, f := range j.files {
+		err = cmp.Or(err, j.checkHalves(f))
+	}
 	for _, m := range j.markets {
 		err = cmp.Or(err, j.checkOrder(&m.ids), j.checkOvertaker(&m.ids), m.checkBusts())
 	}
@@ -206,6 +209,7 @@ func (j *job) count(in *instant) error {
 		if err := cmp.Or(in.market.count(r.Trade), j.checkZone(in.market, r), j.checkName(in.market, r)); err != nil {
 			return fmt.Errorf("%s: %w", j.placeOf(r), err)
 		}
+		j.series[r.series].halves.add(r)
 	}
 	if j.added < rowsShown && len(in.added()) > 0 {
 		j.firstInstants = append(j.firstInstants, slices.Clone(in.added()))

@@ -197,3 +197,18 @@ func TestAnotherVenueNeedsAnotherSidecar(t *testing.T) {
 		t.Error(out)
 	}
 }
+
+func TestAFileWhoseTradesAllComeInPairsIsRefused(t *testing.T) {
+	const asks = "a row for each side"
+	const withIDs = "|1700000001,5,1,1|1700000001,5,1,2|1700000002,6,1,3|1700000002,6,1,4|1700000003,6,1,5|1700000003,6,1,6"
+	const pairs = "|time,price,qty,taker_side|1700000001,5,1,buy|1700000001,5,1,sell|1700000002,6,1,buy|1700000002,6,1,buy|1700000003,6,1,|1700000003,6,1,"
+	takeSteps(t, startSidecar(t), []step{
+		{"", "A.csv" + pairs, asks},
+		{"--equal-rows distinct", "A.csv" + pairs, "Stored 6 "},
+		{"", "A.csv" + pairs, "Skipped 6 "},
+		{"", "B.csv|time,price,qty,id" + withIDs, asks},
+		{"", "C.csv" + pairs + "|1700000004,7,1,buy", "Stored 7 "},
+		{"", "D.csv|time,price,qty" + strings.Repeat("|1700000001,5,1", 6), "Stored 6 "},
+		{"", "E.csv|time,price,qty,id" + strings.Repeat("|1700000001,5,1,1|1700000002,6,1,2|1700000003,6,1,3", 2), "Stored 3 "},
+	})
+}
