@@ -27,8 +27,9 @@ SINGLE := ./controllers ./exchange/account ./exchange/core ./exchange/matching .
 # These tests inject every fault at every point. The race detector sees the same code in other tests.
 EXHAUSTIVE := EveryFlip|AtEvery|PowerFailure|EveryRequest|AtAnyMessage
 RACED = $(filter-out $(SINGLE),$(shell $(GO) list -find -f '{{.Dir}}' ./... | sed 's|^$(CURDIR)|.|'))
-# CI races the product's packages that have a lock or an atomic variable. For the plugin, it would compile all of Kubernetes again.
-SHARES_MEMORY = $(shell grep -lE '\bsync\.(RW)?Mutex\b|\batomic\.[A-Z]' $(filter-out %_test.go,$(wildcard $(RACED:=/*.go))))
+# CI races the product's packages that have tests, and a lock or an atomic variable. For the plugin, it would compile all of Kubernetes again.
+WITH_TESTS    = $(sort $(dir $(wildcard $(RACED:=/*_test.go))))
+SHARES_MEMORY = $(shell grep -lE '\bsync\.(RW)?Mutex\b|\batomic\.[A-Z]' $(filter-out %_test.go,$(wildcard $(WITH_TESTS:=*.go))))
 RACED_IN_CI   = $(filter-out ./lab/% ./cmd/kubectl-countinghouse,$(sort $(patsubst %/,%,$(dir $(SHARES_MEMORY)))))
 SWEEPS_OF_DAMAGE := TestDamageOfEveryFileHeals|TestDamageInWhatIsReadAhead
 WITH_API_SERVER = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func TestAPIServer' .)))

@@ -199,8 +199,9 @@ func lookup(table *Table, id record.ID) (seqs []uint64, err error) {
 			if err != nil {
 				return seqs, err
 			}
-			if rs[(seq-table.foot.FirstSeq)%PageRecords].HasID(id) {
-				seqs = slices.Compact(append(seqs, seq))
+			isNew := len(seqs) == 0 || seqs[len(seqs)-1] != seq
+			if isNew && rs[(seq-table.foot.FirstSeq)%PageRecords].HasID(id) {
+				seqs = append(seqs, seq)
 			}
 		}
 	}
