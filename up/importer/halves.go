@@ -4,27 +4,47 @@ package importer
 
 import "fmt"
 
-// pairsMin is how many pairs are unlikely to be chance.
-const pairsMin = 3
+const (
+	// pairsMin is how many pairs are unlikely to be chance.
+	pairsMin = 3
+	// pairedPercentMin allows for an export that ends within a trade, and for trades with the house.
+	pairedPercentMin = 90
+)
 
-// halves tells whether all of a file's new trades come in pairs of the same time and amounts.
+// halves counts a file's new trades.
 type halves struct {
-	unpaired uint64 // the exclusive or of their digests
-	times    span
-	rows     int64
+	rows, paired int64
+	times        span // of the paired ones
 }
 
-func (h *halves) add(r row) {
-	h.rows++
-	h.unpaired ^= digestOf(r.Trade)
-	h.times.cover(span{r.Time, r.Time})
+// countHalves takes the new trades of one instant. They are paired if each has a partner with the same amounts.
+func (j *job) countHalves(added []row) {
+	isPaired := len(added)%2 == 0 && digestsCancel(added)
+	for _, r := range added {
+		h := j.series[r.series].halves
+		h.rows++
+		if isPaired {
+			h.paired++
+			h.times.cover(span{r.Time, r.Time})
+		}
+	}
+}
+
+func digestsCancel(rows []row) bool {
+	var odd uint64
+	for _, r := range rows {
+		odd ^= digestOf(r.Trade)
+	}
+	return odd == 0
 }
 
 func (j *job) checkHalves(f *file) error {
-	mayBeChance := f.halves.rows < 2*pairsMin || f.halves.times.First == f.halves.times.Last
-	if f.halves.unpaired != 0 || mayBeChance || j.equalRows == equalAreDistinct {
+	h := f.halves
+	mayBeChance := h.paired < 2*pairsMin || h.times.First == h.times.Last
+	isMostlyPaired := 100*h.paired >= pairedPercentMin*h.rows
+	if mayBeChance || !isMostlyPaired || j.equalRows == equalAreDistinct {
 		return nil
 	}
-	return fmt.Errorf("%s: all its new trades come in pairs of the same time, price and quantity. If a trade has a row for each side, first join them into one. "+
-		"If each row is a trade, give --equal-rows distinct", f.Name)
+	return fmt.Errorf("%s: %d of its %d new trades come in pairs of the same time, price and quantity. If a trade has a row for each side, first join them into one. "+
+		"If each row is a trade, give --equal-rows distinct", f.Name, h.paired, h.rows)
 }

@@ -209,8 +209,8 @@ func (j *job) count(in *instant) error {
 		if err := cmp.Or(in.market.count(r.Trade), j.checkZone(in.market, r), j.checkName(in.market, r)); err != nil {
 			return fmt.Errorf("%s: %w", j.placeOf(r), err)
 		}
-		j.series[r.series].halves.add(r)
 	}
+	j.countHalves(in.added())
 	if j.added < rowsShown && len(in.added()) > 0 {
 		j.firstInstants = append(j.firstInstants, slices.Clone(in.added()))
 	}

@@ -56,6 +56,10 @@ func (j *job) readOtherMarkets(ctx context.Context) error {
 		if j.named[name] != nil {
 			return nil
 		}
+		if j.liveRows >= engineTradesMax {
+			return fmt.Errorf("its markets begin with over %d trades, so check their names yourself, and give --merge", engineTradesMax)
+		}
+		j.liveRows++
 		r, err := j.storedRow(new(market), cells)
 		digest := repeatDigest(r.Trade)
 		j.others.openers[digest] = append(j.others.openers[digest], opener{name, r.Time})

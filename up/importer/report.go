@@ -149,8 +149,12 @@ func (j *job) showVenues() {
 			apart = append(apart, m.name)
 		}
 	}
+	continued := "their markets"
+	if j.engines > 1 {
+		continued = "those of their markets that no other engine has"
+	}
 	if own != nil {
-		j.print.Line("The trades of %s are your own venue's, so your engine continues their markets, under the same names.", someOf(own))
+		j.print.Line("The trades of %s are your own venue's, so your engine continues %s, under the same names.", someOf(own), continued)
 	}
 	if apart != nil && !j.dryRun {
 		j.print.Line("The markets of %s stay apart from your engine's, though a trade that both have by its id counts once. If they are your own venue's, give --own-venue.", someOf(apart))

@@ -4,8 +4,8 @@ package importer
 // Only such a market has accounts and orders in the cluster history, because readers take those for the engine's.
 
 import (
-	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -85,15 +85,18 @@ func (j *job) checkDumps(m *market) error {
 	if j.merge || m.added == 0 {
 		return nil
 	}
-	var first *entry
-	for _, e := range slices.Concat(m.kept, m.files) {
-		if e.Venue == "" {
-			continue
-		}
-		first = cmp.Or(first, e)
-		if e.Venue != first.Venue {
+	byVenue := make(map[string]*entry)
+	for _, e := range m.kept {
+		byVenue[e.Venue] = e
+	}
+	for _, e := range those(m.files, func(e *entry) bool { return e.Venue != "" }) {
+		byVenue[e.Venue] = e
+		for _, venue := range slices.Sorted(maps.Keys(byVenue)) {
+			if venue == "" || venue == e.Venue {
+				continue
+			}
 			return fmt.Errorf("%s has the layout of %s, and %s that of %s, so %s would be a market of two venues. Import the second by itself, with --engine history-%s. If it is one market, give --merge",
-				first.label(), first.Venue, e.label(), e.Venue, m.name, strings.ReplaceAll(strings.ToLower(e.Venue), " ", "-"))
+				byVenue[venue].label(), venue, e.label(), e.Venue, m.name, strings.ReplaceAll(strings.ToLower(e.Venue), " ", "-"))
 		}
 	}
 	return nil

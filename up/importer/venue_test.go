@@ -183,6 +183,7 @@ func TestDumpsOfTwoVenuesAreNotOneMarket(t *testing.T) {
 		{"", bybit, "--engine history-bybit-spot"},
 		{"--merge", bybit, "Stored 1 "},
 		{"", spot, "Skipped 1 "},
+		{"", "ABCUSDT.csv|time,price,qty|1709000001,5,1", "Stored 1 "},
 		{"--instrument B", futures, "Stored 1 "},
 	})
 	if _, out := execute(t, "--dry-run", save(spot), save(futures)); !strings.Contains(out, "--engine history-binance-futures") {
@@ -202,7 +203,12 @@ func TestAFileWhoseTradesAllComeInPairsIsRefused(t *testing.T) {
 	const asks = "a row for each side"
 	const withIDs = "|1700000001,5,1,1|1700000001,5,1,2|1700000002,6,1,3|1700000002,6,1,4|1700000003,6,1,5|1700000003,6,1,6"
 	const pairs = "|time,price,qty,taker_side|1700000001,5,1,buy|1700000001,5,1,sell|1700000002,6,1,buy|1700000002,6,1,buy|1700000003,6,1,|1700000003,6,1,"
+	cutOff := "F.csv|time,price,qty|1700000000,5,1"
+	for second := 1; second < 10; second++ {
+		cutOff += strings.Repeat(fmt.Sprintf("|170000000%d,5,1", second), 2)
+	}
 	takeSteps(t, startSidecar(t), []step{
+		{"", cutOff, asks},
 		{"", "A.csv" + pairs, asks},
 		{"--equal-rows distinct", "A.csv" + pairs, "Stored 6 "},
 		{"", "A.csv" + pairs, "Skipped 6 "},

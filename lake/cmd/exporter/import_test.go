@@ -231,7 +231,10 @@ func (r importRig) besideTwoEngines() {
 	r.fails("whose trades are these", load("TST-USD", shared)...)
 	r.fails("your engine has BTC-USD", load("btcusd", earlier, "--own-venue")...)
 	r.fails("would count twice", load("XBTUSD", shared, "--own-venue")...)
-	check(r.T, r.command("countinghouse", load("DELISTED", earlier, "--own-venue")...).Run())
+	out, err := r.command("countinghouse", load("DELISTED", earlier, "--own-venue")...).Output()
+	if err != nil || !strings.Contains(string(out), "that no other engine has") {
+		r.Errorf("%v: %s", err, out)
+	}
 }
 
 func (r importRig) ofOtherVenues() {
