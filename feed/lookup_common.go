@@ -41,6 +41,9 @@ func (c *Common) lookUp(ctx context.Context, permit Permit, q *Question) (*feedp
 		return nil, err
 	}
 	page := joinShares(shares, q.limit())
+	if err := refuseDoubted(shares); err != nil {
+		return nil, err
+	}
 	isEmpty := len(page.Found)+len(page.Orders) == 0 && q.Before == ""
 	if isEmpty && q.Instrument != "" && lackAll(ctx, shares, q.Instrument) {
 		return nil, status.Errorf(codes.NotFound, "instrument: no shard has %s", q.Instrument)

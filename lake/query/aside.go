@@ -33,7 +33,11 @@ func (a *aside) rows(t *tables.Table, wanted warehouse.Wanted) string {
 }
 
 func (a *aside) eachRow(query string, yield func(columns []Vector, row int)) error {
-	result, err := a.streamRows(a.reading.ctx, query)
+	return a.forRows(a.reading.ctx, query, yield)
+}
+
+func (c *Conn) forRows(ctx context.Context, query string, yield func(columns []Vector, row int)) error {
+	result, err := c.streamRows(ctx, query)
 	if err != nil {
 		return err
 	}

@@ -83,6 +83,8 @@ func (c *cut) finderBeside(cuts []*cut) finder {
 		case !isOwn:
 		case s.Continues && own == repeatedMacro:
 			return c.repeated(cuts)
+		case s.Continues && own == certainMacro:
+			return c.certain(cuts)
 		case s.Continues && own == aliasMacro:
 			return c.alias(cuts)
 		case s.Borrows && own == copiesMacro:

@@ -40,6 +40,7 @@ func (e *Engine) defineFunctions() error {
 		{linkFunction, []*Type{bigintType, bigintType, textType, textType, bigintType, textType}, bigintType, e.linkedNumbers},
 		{prune.Label, []*Type{bigintType, textType, textType}, textType, e.labelsOfAccounts},
 		{accountFunction, []*Type{textType, {ID: bindings.TypeBoolean}, textType}, textType, e.accountForms},
+		{prune.Certain, []*Type{momentType, textType, textType, textType}, &Type{ID: bindings.TypeBoolean}, e.refuseDoubted},
 		{"internal_undoes", []*Type{bigintType, textType}, &Type{ID: bindings.TypeBoolean}, e.undoAny},
 		{"internal_checkpoint_end", []*Type{momentType, textType, textType}, bigintType, e.checkpointEnds},
 		{"internal_begins_order", []*Type{bigintType, textType, {ID: bindings.TypeBoolean}, textType}, &Type{ID: bindings.TypeBoolean}, e.beginOrders},

@@ -10,6 +10,7 @@ type memos struct {
 	busts  memo[undoings]
 	labels memo[labels] // of accounts
 	links  [idKinds]memo[links]
+	doubts lastDoubts
 }
 
 // inheritMemos sets c.memos. before is the cluster's previous cut, or nil.
@@ -22,6 +23,7 @@ func (c *cut) inheritMemos(before *cut) {
 	c.memos = new(memos)
 	c.memos.busts.begin()
 	c.memos.labels.begin()
+	c.memos.doubts.token = make(chan struct{}, 1)
 	for kind := range idKinds {
 		c.memos.links[kind].begin()
 	}

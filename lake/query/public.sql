@@ -1,8 +1,8 @@
 -- The tables of the schema public. They have what was sent under its own names, and null for what was not.
 
 {{- define "unbusted trades"}}{{if .Busts}}(FROM temp.main.stored_trades WHERE internal_bust_of(global_seq, internal_key()) = 0){{else}}temp.main.stored_trades{{end}}{{end}}
-{{- /* The stored trades, of which those that history and an engine both have count once; see repeated.go. */}}
-{{- define "counted trades"}}{{if .Borrows}}{{template "completed trades" .}}{{else if .Continues}}(FROM temp.main.stored_trades WHERE NOT internal_is_repeated(global_seq)){{else}}temp.main.stored_trades{{end}}{{end}}
+{{- /* The stored trades, of which those that history and an engine both have count once; see repeated.go and doubted.go. */}}
+{{- define "counted trades"}}{{if .Borrows}}{{template "completed trades" .}}{{else if .Continues}}(FROM temp.main.stored_trades WHERE NOT internal_is_repeated(global_seq) AND internal_is_certain(time, instrument)){{else}}temp.main.stored_trades{{end}}{{end}}
 {{- define "standing trades"}}{{if .Busts}}(FROM {{template "counted trades" .}} WHERE internal_bust_of(global_seq, internal_key()) = 0){{else}}{{template "counted trades" .}}{{end}}{{end}}
 
 {{- /* Each trade that was busted, at the time of its bust. Another engine's bust may leave out accounts and fees, or fit no trade.

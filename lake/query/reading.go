@@ -69,20 +69,25 @@ func (w *window) begin(ctx context.Context, query string, args ...*string) (end 
 	if !w.selects() || !mayReadRows(query) {
 		return func() {}, nil
 	}
-	always := context.WithoutCancel(ctx)
 	if readsAllRows(query) {
 		for _, r := range w.resetReadings(ctx, false) {
 			r.needed, r.needsAll = make(map[*tables.Table]selection), true
 		}
-		return func() { w.resetReadings(always, false) }, nil
+		return func() { w.resetReadings(context.WithoutCancel(ctx), false) }, nil
 	}
+	return w.beginPlanned(ctx, withValues(query, args))
+}
+
+// beginPlanned is begin for a query that is worth a plan.
+func (w *window) beginPlanned(ctx context.Context, query string) (end func(), err error) {
+	always := context.WithoutCancel(ctx)
 	// Within a transaction, now() is the same in the plan and in the query.
 	end = func() {
 		_ = w.exec(always, "ROLLBACK") // it fails if the transaction has not begun
 		w.resetReadings(always, false) // the next statement is described without these files
 	}
 	if err = w.exec(always, "BEGIN"); err == nil {
-		err = w.selectFiles(ctx, withValues(query, args))
+		err = w.selectFiles(ctx, query)
 	}
 	if err != nil {
 		end()

@@ -140,7 +140,7 @@ var mention = regexp.MustCompile(`(temp\.main\.|TEMP VIEW )\w+|\w+\(`)
 func (s shape) compile(prefix string) script {
 	views, _ := definitions(s.linked(s.render(viewScript)))
 	statements := slices.Concat(views, s.scopedWithoutCheckpoints(), s.render(notesScript), strings.Split(numericMacros, ";\n"))
-	isOurs := map[string]bool{keyMacro: true, shownMacro: true, repeatedMacro: true, copiesMacro: true, overlapEndMacro: true, aliasMacro: true}
+	isOurs := map[string]bool{keyMacro: true, shownMacro: true, repeatedMacro: true, certainMacro: true, copiesMacro: true, overlapEndMacro: true, aliasMacro: true}
 	for _, t := range tables.All {
 		isOurs[storedName(t)] = true
 	}

@@ -103,7 +103,7 @@ func Command(format *output.Format, typed []string) *cobra.Command {
 	fs.StringVar(&f.lotText, "lot", "", "`quantity` of a volume of 1, which never changes (default: 0.00000001 if that fits)")
 	fs.StringVar(&f.base, "base", "", "`asset` of the quantities (default: none is stated)")
 	fs.StringVar(&f.quote, "quote", "", "`asset` of the prices (default: none is stated)")
-	fs.BoolVar(&f.merge, "merge", false, "add a file's trades although the store or another file has other trades of that instrument in the same time, or the same file was read in another way")
+	fs.BoolVar(&f.merge, "merge", false, "add a file's trades although the store, your engine or another file has other trades of that instrument in the same time, or the same file was read in another way")
 	fs.StringVar(&f.equalRows, "equal-rows", "", "`same or distinct`: whether equal rows are one trade: without ids where two files meet, or with one id at two times; distinct also admits a file that is mostly pairs (default: refuse them)")
 	program.Once(fs, "server", "instrument", "base", "quote")
 	return cmd

@@ -1,7 +1,7 @@
 package importer
 
 // Readers count a trade once that history and an engine both have; see package imports. So the importer stores it like any other.
-// It only refuses the files whose trades readers would not know again.
+// It only refuses the files whose trades readers would doubt, or would not know again.
 
 import (
 	"cmp"
@@ -240,15 +240,14 @@ func (l *liveMarket) compare(r row) {
 	}
 }
 
-// nearAlone returns the times in which a new trade that the engine lacks may be one of its trades in another form.
-func (l *liveMarket) nearAlone() span {
-	switch {
-	case l.alone == span{}:
+// nearAlone returns the times of the engine's trades that a new one without a pair may be in another form. The files begin at first.
+func (l *liveMarket) nearAlone(first int64) span {
+	if l.alone == (span{}) {
 		return span{}
-	case l.lacksID:
-		return l.alone.widened(imports.ClockSlack.Nanoseconds() - 1)
 	}
-	return l.alone.widened(time.Second.Nanoseconds() - 1)
+	near := l.alone.widened(imports.Reach(!l.lacksID).Nanoseconds() - 1)
+	near.cover(span{First: first})
+	return near
 }
 
 // missedIn returns a trade of these times that the files lack, or nil.
@@ -263,7 +262,7 @@ func (l *liveMarket) missedIn(times span) *liveTrade {
 
 // agreesThroughout reports whether the files have all of the engine's trades of their times, as the engine has them.
 func (l *liveMarket) agreesThroughout(times span) bool {
-	times.cover(l.nearAlone())
+	times.cover(l.nearAlone(times.First))
 	return l.differs == nil && l.moved == nil && !l.isDoubtful && l.missedIn(times) == nil
 }
 
@@ -281,11 +280,28 @@ func (j *job) checkLive(m *market) error {
 		return fmt.Errorf("%s has the id %s and the amounts of a trade %v away, in the engine's cluster %s, so it would count twice. "+
 			"Check --time-zone, or leave out the rows that the engine has. If it is a further trade, give --equal-rows distinct", j.placeOf(*l.moved), l.moved.ID, l.movedBy, l.cluster)
 	}
-	missed := l.missedIn(l.nearAlone())
+	missed := l.missedIn(l.nearAlone(m.times.First))
 	if missed == nil || j.merge {
 		return nil
 	}
 	return fmt.Errorf("the files have trades of %s up to %s that the engine's cluster %s lacks, and they lack its trade of %s. "+
 		"If these are the same trades with other times, amounts or ids, they would count twice: export them as the engine has them, or end the files earlier. "+
 		"If they are further trades, give --merge", m.name, timeText(l.alone.Last), l.cluster, timeText(missed.time))
+}
+
+// furtherIn returns the times in which the user vouches that the engine has no new trade in another form. Before an engine has
+// sent, a first --merge is about something else.
+func (j *job) furtherIn(m *market) span {
+	vouches := j.merge || m.live.moved != nil && j.equalRows == equalAreDistinct
+	mayMeanUnreadEngine := j.replace || j.server != ""
+	switch {
+	case !vouches || !j.endsOwn(m):
+		return span{}
+	case m.live.trades != nil:
+		first := slices.MinFunc(m.live.trades, func(a, b *liveTrade) int { return cmp.Compare(a.time, b.time) })
+		return span{first.time - imports.ZoneSlack.Nanoseconds(), allTimes.Last}
+	case mayMeanUnreadEngine:
+		return allTimes
+	}
+	return span{}
 }

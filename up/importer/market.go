@@ -49,6 +49,9 @@ type market struct {
 	kept       []*entry // the ended imports of the market that stay
 	files      []*entry
 
+	further     span // the times of the new trades that get imports.Further
+	isUnclaimed bool // see imports.Unclaimed
+
 	added           int64
 	quantity, value sum // of the new trades
 }

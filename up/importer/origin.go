@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"hash/fnv"
 
+	"github.com/countinghouse/countinghouse/record/imports"
 	"github.com/countinghouse/countinghouse/up/tradefile"
 )
 
@@ -17,11 +18,8 @@ const equalAreSame, equalAreDistinct = "same", "distinct"
 // origin says where a trade comes from. It is zero for a trade that was stored without it.
 type origin struct {
 	file  uint64 // the sum of digestOf over the file's trades, so their order and spelling do not count
-	edges uint8
+	marks imports.Marks
 }
-
-// A trade's edges say that it has the first or the last time of its series.
-const atFirst, atLast = 1, 2
 
 // digestOf must never change, because its sums are stored.
 func digestOf(t tradefile.Trade) uint64 {
@@ -39,34 +37,26 @@ func amountsDigest(t tradefile.Trade) uint64 {
 	return digestOf(t)
 }
 
-// originFormat is an origin as a trade's data.
-const originFormat = "import %016x %d"
-
-func parseOrigin(data string) origin {
-	if data == "" {
-		return origin{}
-	}
-	var o origin
-	if _, err := fmt.Sscanf(data, originFormat, &o.file, &o.edges); err != nil {
-		return origin{}
-	}
-	return o
-}
-
 func (s *series) originAt(time int64) origin {
 	o := origin{file: s.digest}
 	if time == s.opener.Time {
-		o.edges |= atFirst
+		o.marks |= imports.AtFirst
 	}
 	if time == s.closer.Time {
-		o.edges |= atLast
+		o.marks |= imports.AtLast
+	}
+	if time == s.closer.Time && s.market.isUnclaimed {
+		o.marks |= imports.Unclaimed
+	}
+	if s.market.further.has(time) {
+		o.marks |= imports.Further
 	}
 	return o
 }
 
 // storedOrigin returns the origin of a new trade if a later import may need it, or zero.
 func (s *series) storedOrigin(r row) origin {
-	if r.edges == 0 && s.lacks == nil {
+	if r.marks == 0 && s.lacks == nil {
 		return origin{}
 	}
 	return r.origin
@@ -76,13 +66,13 @@ func (o origin) data() []byte {
 	if o == (origin{}) {
 		return nil
 	}
-	return fmt.Appendf(nil, originFormat, o.file, o.edges)
+	return imports.Data(o.file, o.marks)
 }
 
 // touches reports whether one of two series ends at the instant at which the other begins.
 func (o origin) touches(other origin) bool {
-	follows := o.edges&atFirst != 0 && other.edges&atLast != 0
-	precedes := o.edges&atLast != 0 && other.edges&atFirst != 0
+	follows := o.marks&imports.AtFirst != 0 && other.marks&imports.AtLast != 0
+	precedes := o.marks&imports.AtLast != 0 && other.marks&imports.AtFirst != 0
 	return follows || precedes
 }
 

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/imports"
 	"github.com/countinghouse/countinghouse/up/tradefile"
 )
 
@@ -135,7 +136,7 @@ func (r *row) appendTo(b []byte) []byte {
 	b = order.AppendUint32(b, uint32(r.market))
 	b = order.AppendUint32(b, uint32(r.series))
 	b = order.AppendUint32(b, r.nth)
-	b = append(b, r.Price.Scale, r.Quantity.Scale, byte(r.Side), r.edges, byte(len(r.ID)))
+	b = append(b, r.Price.Scale, r.Quantity.Scale, byte(r.Side), byte(r.marks), byte(len(r.ID)))
 	b = order.AppendUint16(b, uint16(len(r.Details)))
 	return append(append(b, r.ID...), r.Details...)
 }
@@ -163,7 +164,7 @@ func (c *cursor) next() error {
 	c.Price.Scale, c.Quantity.Scale, c.Side = b[52], b[53], record.Side(b[54])
 	texts := string(c.texts)
 	c.ID, c.Details = texts[:b[56]], tradefile.Details(texts[b[56]:])
-	c.origin = origin{uint64(number(4)), b[55]}
+	c.origin = origin{uint64(number(4)), imports.Marks(b[55])}
 	return nil
 }
 

@@ -163,7 +163,7 @@ func (j *job) takeTrade(cells []string) error {
 		return nil
 	}
 	r, err := j.storedRow(m, cells)
-	r.origin = parseOrigin(cells[8])
+	r.file, r.marks = imports.ParseData(cells[8])
 	switch {
 	case err != nil, !m.reach.has(r.Time):
 		return err

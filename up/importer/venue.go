@@ -54,6 +54,11 @@ func (j *job) endsOwn(m *market) bool {
 	return j.isOwn(m) || m.stored.isOwn && len(m.kept) > 0
 }
 
+// leavesUnclaimed reports whether a market stays apart only because nothing says whose it is.
+func (j *job) leavesUnclaimed(m *market) bool {
+	return j.engine == engine.ImportEngine && m.isOfNoDump && !j.endsOwn(m)
+}
+
 // venueChanges returns the listings of the markets that become the venue's own, or cease to be.
 func (j *job) venueChanges() (all []*pb.Listing) {
 	for _, m := range j.markets {

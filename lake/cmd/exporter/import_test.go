@@ -374,6 +374,10 @@ func TestImportGoesOnFromWhatIsStored(t *testing.T) {
 		t.Parallel()
 		importRig{t, bin}.besideTwoEngines()
 	})
+	t.Run("before the engine", func(t *testing.T) {
+		t.Parallel()
+		importRig{t, bin}.beforeTheEngine()
+	})
 	t.Run("of other venues", func(t *testing.T) {
 		t.Parallel()
 		importRig{t, bin}.ofOtherVenues()

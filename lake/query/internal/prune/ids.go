@@ -4,6 +4,7 @@ package prune
 
 import (
 	"encoding/json"
+	"slices"
 	"strconv"
 )
 
@@ -63,12 +64,25 @@ func (c Context) busted(e *expression, op string, constant value) Condition {
 	}}
 }
 
-// dropsOnlyBusted reports whether an operator is the filter that keeps the standing trades of its input.
-func (o *operator) dropsOnlyBusted(input []*expression) bool {
-	if o.Type != "LOGICAL_FILTER" || len(o.Expressions) != 1 {
-		return false
+// Certain is the SQL function (time, instrument, key of history, key of an engine) that is true of an imported trade, or fails.
+const Certain = "internal_refuse_doubted"
+
+// keepsStanding reports whether an operator is a filter that keeps all standing trades of its input, and whether it drops the busted ones.
+func (o *operator) keepsStanding(input []*expression) (keeps, dropsBusted bool) {
+	if o.Type != "LOGICAL_FILTER" {
+		return false, false
 	}
-	e := resolve(o.Expressions, input)[0]
+	dropping := slices.DeleteFunc(resolve(o.Expressions, input), (*expression).isCertain)
+	dropsBusted = len(dropping) == 1 && dropping[0].isUnbusted()
+	return len(dropping) == 0 || dropsBusted, dropsBusted
+}
+
+// isCertain reports whether an expression chooses between true and a call of Certain.
+func (e *expression) isCertain() bool {
+	return e.Type == caseType && slices.ContainsFunc(e.Children, func(choice *expression) bool { return choice.Function.last() == Certain })
+}
+
+func (e *expression) isUnbusted() bool {
 	if e.Type != "COMPARE_EQUAL" || len(e.Children) != 2 || string(e.Children[1].Constant.Value) != "0" {
 		return false
 	}

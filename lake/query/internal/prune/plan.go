@@ -186,8 +186,8 @@ func (o *operator) walk(function string, all *[]*scan) (passed []*scan) {
 				s.filters = append(s.filters, in)
 			}
 			s.filters = append(s.filters, o.timesOfOtherSide(side, function, s.output)...)
-			dropsBusted := o.dropsOnlyBusted(s.output)
-			s.top, s.isWhole, s.lacksBusted = o.top(s), s.isWhole && (o.keepsRows() || dropsBusted), s.lacksBusted || dropsBusted
+			keepsStanding, dropsBusted := o.keepsStanding(s.output)
+			s.top, s.isWhole, s.lacksBusted = o.top(s), s.isWhole && (o.keepsRows() || keepsStanding), s.lacksBusted || dropsBusted
 			if s.output = o.passOn(side, s.output); s.output != nil {
 				passed = append(passed, s)
 			}

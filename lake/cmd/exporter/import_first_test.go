@@ -1,0 +1,143 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+// move is a market whose history is imported before its engine sends. The trade n has the id and the quantity n, and comes 10 n
+// seconds after noon. The price and the account are the market's own.
+type move struct {
+	name        string
+	files, sent string        // the trades of each file and of the engine, a digit for each
+	id          string        // in the files, with # for the engine's
+	clock       time.Duration // how far the files are ahead
+	edit        [2]string     // what the files have otherwise
+	isUnclaimed bool          // it is imported without --own-venue, and so without accounts
+	want        string        // the number of its trades
+}
+
+const doubted = "may count twice"
+
+var moves = []move{
+	{name: "same", id: "#", clock: 3 * time.Second, want: "6"},
+	{name: "same-without-ids", want: "6"},
+	{name: "apart", id: "T-#", files: "12", want: "6"},
+	{name: "lacking-one", id: "#", files: "1235", want: "6"},
+	{name: "with-a-further-one", id: "#", sent: "356", want: "6"},
+	{name: "filling-a-gap", id: "T-#", files: "12 45", sent: "36", want: "6"},
+	{name: "other-ids", id: "T-#", want: doubted},
+	{name: "one-other-id", id: "T-#", files: "123", want: doubted},
+	{name: "late-without-ids", clock: -3 * time.Second, want: doubted},
+	{name: "other-ids-and-times", id: "T-#", clock: -3 * time.Second, want: doubted},
+	{name: "one-other-quantity", id: "#", edit: [2]string{"Z,4,", "Z,4.5,"}, want: doubted},
+	{name: "east", id: "#", clock: 8 * time.Hour, want: doubted},
+	{name: "west", id: "#", clock: -5 * time.Hour, want: doubted},
+	{name: "renamed", id: "#", edit: [2]string{"renamed", "old-name"}, want: doubted},
+	{name: "unclaimed", isUnclaimed: true, want: doubted},
+	{name: "unclaimed-with-ids", id: "#", isUnclaimed: true, want: "6"},
+	{name: "unclaimed-and-unlike", isUnclaimed: true, edit: [2]string{"Z,4,", "Z,4.5,"}, want: "9"},
+}
+
+func timeOfTrade(digit rune, clock time.Duration) string {
+	return time.Date(2025, 1, 2, 12, 0, 10*int(digit-'0'), 0, time.UTC).Add(clock).Format(time.RFC3339)
+}
+
+// saveMoves returns the venue's two files, and the unclaimed one.
+func (r importRig) saveMoves() (files [3]string) {
+	var texts [3]string
+	for i, m := range moves {
+		for nth, trades := range strings.Fields(cmp.Or(m.files, "12345")) {
+			account := fmt.Sprint(100 + i)
+			if m.isUnclaimed {
+				nth, account = 2, ""
+			}
+			for _, n := range trades {
+				row := fmt.Sprintf("%s,%c,%d,%s,%s,%s\n", timeOfTrade(n, m.clock), n, 100+i, strings.ReplaceAll(m.id, "#", string(n)), account, m.name)
+				texts[nth] += strings.Replace(row, m.edit[0], m.edit[1], 1)
+			}
+		}
+	}
+	for i, text := range texts {
+		files[i] = filepath.Join(r.TempDir(), fmt.Sprint(i, ".csv"))
+		check(r.T, os.WriteFile(files[i], []byte("time,qty,price,id,maker_account,symbol\n"+text), 0o600))
+	}
+	return files
+}
+
+func (r importRig) sendMoves(server string) {
+	var transactions []string
+	for i, m := range moves {
+		for _, n := range cmp.Or(m.sent, "3456") {
+			transactions = append(transactions, fmt.Sprintf(`{"sequence": %d, "time": %q, "events": [{"instrument": %q, "trade": {"tradeId": %c, "quantity": "%[4]c", "price": "%d", "makerAccount": %[5]d}}]}`,
+				len(transactions)+1, timeOfTrade(n, 0), m.name, n, 100+i))
+		}
+	}
+	answer, err := http.Post("http://"+server+"/v1/publish", "application/json", strings.NewReader(`{"durable": true, "transactions": [`+strings.Join(transactions, ",")+"]}"))
+	check(r.T, err)
+	check(r.T, answer.Body.Close())
+}
+
+// counted returns the one value of a query, or its error.
+func (c sqlClient) counted(query string) string {
+	result := c.conn.ExecParams(c.t.Context(), query, nil, nil, nil, nil).Read()
+	if result.Err != nil {
+		return result.Err.Error()
+	}
+	return string(result.Rows[0][0])
+}
+
+// found returns how many events a lookup finds, or its error.
+func (r importRig) found(server, lookup string) string {
+	answer, err := http.Get("http://" + server + "/v1/" + lookup)
+	check(r.T, err)
+	text, err := io.ReadAll(answer.Body)
+	check(r.T, err, answer.Body.Close())
+	if answer.StatusCode != http.StatusOK {
+		return string(text)
+	}
+	var page struct{ Found []any }
+	check(r.T, json.Unmarshal(text, &page))
+	return fmt.Sprint(len(page.Found))
+}
+
+func (r importRig) beforeTheEngine() {
+	dir, files := r.TempDir(), r.saveMoves()
+	load := func(args ...string) {
+		check(r.T, r.command("countinghouse", append([]string{"import", "--dir", dir, "--instrument", ""}, args...)...).Run())
+	}
+	load("--own-venue", files[0], files[1])
+	load(files[2])
+	up := r.serve("up", "--dir", dir, "--pg-listen", anyPort)
+	sql := connectSQL(r.T, up.SQL)
+	expect := func(what, got, want string) {
+		r.Helper()
+		if isDoubted := want == doubted && strings.Contains(got, doubted); got != want && !isDoubted {
+			r.Errorf("%s: got %s, want %s", what, got, want)
+		}
+	}
+	r.sendMoves(up.HTTP)
+	for i, m := range moves {
+		lookup := fmt.Sprint("fills?account=", 100+i)
+		if m.isUnclaimed {
+			lookup = "trades?instrument=" + m.name
+		}
+		expect(m.name+" in a lookup", r.found(up.HTTP, lookup), m.want)
+		expect(m.name+" in SQL", sql.counted(fmt.Sprint("select count(*) from trades where price = ", 100+i)), m.want)
+	}
+	expect("the newest page", r.found(up.HTTP, "trades?instrument=other-ids&limit=1"), "1")
+	expect("earlier trades", sql.counted("select count(*) from trades where instrument = 'other-ids' and time < '2025-01-02 12:00:25Z'"), "2")
+	expect("bars", sql.counted("select sum(trades) from bars('1d') where instrument = 'other-ids'"), doubted)
+
+	load("--replace", "--own-venue", "--merge", "--equal-rows", "distinct", files[0], files[2])
+	expect("further trades in a lookup", r.found(up.HTTP, "trades?instrument=other-ids"), "9")
+	expect("further trades in SQL", sql.counted("select count(*) filter (instrument = 'other-ids') from trades"), "9")
+	expect("a claimed market", sql.counted("select count(*) from trades where instrument = 'unclaimed'"), "6")
+}
