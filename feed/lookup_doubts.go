@@ -205,10 +205,13 @@ func (c *comparison) doubtUnderOtherNames(ctx context.Context, alone []*entry) e
 	q.Lookup, q.ID, q.Text, q.Limit = c.q.Lookup, c.q.ID, c.q.Text, pageEventsMax
 	copyAmongAlone := func(sent *feedpb.Event) int {
 		return slices.IndexFunc(alone, func(e *entry) bool {
-			return reachOf(e.found.Event).covers(sent.Time) && hasAmounts(sent.GetTrade(), e.found.Event.GetTrade())
+			return hasAmounts(sent.GetTrade(), e.found.Event.GetTrade()) && reachOf(e.found.Event).covers(sent.Time)
 		})
 	}
 	suspects, err := findTrades(ctx, c.engine, q, suspectsMax, func(sent *feedpb.Event) bool { return copyAmongAlone(sent) >= 0 })
+	if isUnlinked(q, err) { // the engine's own share of the page says what may be missing
+		return nil
+	}
 	for _, sent := range suspects {
 		e := alone[copyAmongAlone(sent.Event)]
 		isOwn, importedErr := isOfOwnVenue(ctx, c.history, e.found.Event.Instrument)

@@ -156,8 +156,9 @@ func tradeWithID(ctx context.Context, engine searchable, imported *feedpb.Event,
 		return nil, nil
 	}
 	isCopy := func(own *feedpb.Event) bool { return hasID(own.GetTrade(), trade) && hasAmounts(own.GetTrade(), trade) }
-	found, err := findTrades(ctx, engine, askingForID(around(imported.Instrument, imported.Time, imported.Time, slack), trade), 1, isCopy)
-	if isUnlinked := status.Code(err) == codes.FailedPrecondition && trade.TradeText != ""; isUnlinked { // see explainDoubt
+	byID := askingForID(around(imported.Instrument, imported.Time, imported.Time, slack), trade)
+	found, err := findTrades(ctx, engine, byID, 1, isCopy)
+	if isUnlinked(byID, err) {
 		near := around(imported.Instrument, imported.Time, imported.Time, imports.ClockSlack)
 		near.Limit = pageEventsMax
 		found, err = findTrades(ctx, engine, near, 1, isCopy)
@@ -166,6 +167,11 @@ func tradeWithID(ctx context.Context, engine searchable, imported *feedpb.Event,
 		return nil, err
 	}
 	return found[0], nil
+}
+
+// isUnlinked reports whether a search by a text has found nothing, and could not try its number; see explainDoubt.
+func isUnlinked(q *Question, err error) bool {
+	return q.isByText() && status.Code(err) == codes.FailedPrecondition
 }
 
 // copyBySecond is copyOf where either trade lacks an id; see imports.SecondOf.
