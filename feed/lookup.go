@@ -88,9 +88,6 @@ type entry struct {
 	// isLeftOut marks an imported trade that was taken back, or that an engine has too. It stays on the sheet, because its time
 	// lets a page go on in the other clusters.
 	isLeftOut bool
-	// isPaired marks an imported trade that an engine has too. doubtedBy names one that may have it in another form.
-	isPaired  bool
-	doubtedBy string
 }
 
 // sheet is a page of one cluster. It has all ranks from next on, up to the one that was asked for.

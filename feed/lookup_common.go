@@ -41,8 +41,10 @@ func (c *Common) lookUp(ctx context.Context, permit Permit, q *Question) (*feedp
 		return nil, err
 	}
 	page := joinShares(shares, q.limit())
-	if err := refuseDoubted(shares); err != nil {
-		return nil, err
+	for _, s := range shares {
+		if err := s.refuseDoubted(ctx, permit); err != nil {
+			return nil, err
+		}
 	}
 	isEmpty := len(page.Found)+len(page.Orders) == 0 && q.Before == ""
 	if isEmpty && q.Instrument != "" && lackAll(ctx, shares, q.Instrument) {

@@ -1,18 +1,25 @@
 package feed
 
-// This file applies the rules of package imports to lookups: an import is seen whole, and its accounts are the engine's.
+// This file applies the rules of package imports to lookups: an import is seen whole, and a trade that an engine has too counts once.
 
 import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
+	"math/big"
 	"slices"
+	"sync"
+	"time"
 
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/countinghouse/countinghouse/feed/lakepb"
 	"github.com/countinghouse/countinghouse/feed/present"
+	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/record/imports"
 	"github.com/countinghouse/countinghouse/recorder/catalog"
@@ -109,11 +116,11 @@ func (c *Common) pairWithEngines(q *Question, shares []*share) {
 }
 
 // eachEngine stops at the first error.
-func (s *share) eachEngine(ctx context.Context, permit Permit, ask func(name string, engine searchable) error) error {
+func (s *share) eachEngine(ctx context.Context, permit Permit, ask func(searchable) error) error {
 	for _, engine := range s.engines {
 		from, err := engine.source(ctx, permit)
 		if err == nil {
-			err = ask(engine.Name, from.(searchable))
+			err = ask(from.(searchable))
 		}
 		if err != nil {
 			return status.Errorf(status.Code(err), "compare with the cluster %s: %s", engine.Name, status.Convert(err).Message())
@@ -128,7 +135,7 @@ func (s *share) withAlias(ctx context.Context, permit Permit, q *Question) (*Que
 		return q, nil
 	}
 	aliased := *q
-	err := s.eachEngine(ctx, permit, func(_ string, engine searchable) error {
+	err := s.eachEngine(ctx, permit, func(engine searchable) error {
 		alias, err := aliasIn(ctx, engine, q)
 		aliased.alias = cmp.Or(aliased.alias, alias)
 		return err
@@ -178,4 +185,155 @@ func aliasIn(ctx context.Context, engine searchable, q *Question) (uint64, error
 		return err
 	})
 	return ofText, err
+}
+
+// markRepeated leaves out the imported trades for which an engine's copy answers the question. The others get that copy's bust.
+func (s *share) markRepeated(ctx context.Context, permit Permit, q *Question) error {
+	if s.leftOut() == len(s.entries) {
+		return nil
+	}
+	history, err := s.source(ctx, permit)
+	if err != nil {
+		return err
+	}
+	return s.eachEngine(ctx, permit, func(engine searchable) error { return markTradesOf(ctx, history.(searchable), engine, q, s.entries) })
+}
+
+// markTradesOf asks the engine for single trades only in the markets that it has traded in the entries' time. Mostly there are none.
+func markTradesOf(ctx context.Context, history, engine searchable, q *Question, entries []entry) error {
+	byTime := func(a, b entry) int { return cmp.Compare(a.time, b.time) }
+	first, last := slices.MinFunc(entries, byTime).time, slices.MaxFunc(entries, byTime).time
+	hasTraded := make(map[string]func() (bool, error))
+	all, ctx := errgroup.WithContext(ctx)
+	all.SetLimit(callsAtOnce)
+	for i := range entries {
+		e := entries[i].found.GetEvent()
+		if e.GetTrade() == nil || entries[i].isLeftOut {
+			continue
+		}
+		if hasTraded[e.Instrument] == nil {
+			hasTraded[e.Instrument] = sync.OnceValues(func() (bool, error) {
+				some, err := findTrades(ctx, engine, around(e.Instrument, first, last), 1, func(*feedpb.Trade) bool { return true })
+				return len(some) > 0, err
+			})
+		}
+		overlaps := hasTraded[e.Instrument]
+		all.Go(func() error {
+			does, err := overlaps()
+			if err != nil || !does {
+				return err
+			}
+			own, err := copyByID(ctx, history, engine, e)
+			if err == nil && own == nil {
+				own, err = copyBySecond(ctx, history, engine, e)
+			}
+			if own != nil {
+				entries[i].isLeftOut, entries[i].found.Bust = q.isAnsweredBy(own, entries[i].found), own.Bust
+			}
+			return err
+		})
+	}
+	return all.Wait()
+}
+
+// copyByID returns an engine's trade with the id and the amounts of an imported one, or nil; see imports.ClockSlack.
+func copyByID(ctx context.Context, history, engine searchable, imported *feedpb.Event) (*feedpb.Found, error) {
+	trade := imported.GetTrade()
+	if trade.TradeId == 0 {
+		return nil, nil
+	}
+	isCopy := func(own *feedpb.Trade) bool { return hasID(own, trade) && hasAmounts(own, trade) }
+	near := around(imported.Instrument, imported.Time, imported.Time)
+	byID := *near
+	byID.Text = trade.TradeText
+	if byID.Text == "" {
+		byID.ID = trade.TradeId
+	}
+	found, err := findTrades(ctx, engine, &byID, 1, isCopy)
+	if isUnlinked := status.Code(err) == codes.FailedPrecondition && byID.Text != ""; isUnlinked { // see explainDoubt
+		near.Limit = pageEventsMax
+		found, err = findTrades(ctx, engine, near, 1, isCopy)
+	}
+	if len(found) == 0 {
+		return nil, err
+	}
+	side := found[0].Event.GetTrade().TakerSide
+	if hasOppositeSide := side != 0 && trade.TakerSide != 0 && side != trade.TakerSide; !hasOppositeSide {
+		return found[0], nil
+	}
+	isOwn, err := isOfOwnVenue(ctx, history, imported.Instrument)
+	if err != nil || !isOwn {
+		return nil, err
+	}
+	return found[0], nil
+}
+
+// copyBySecond returns the engine's trade that an imported one is paired with if either lacks an id, or nil; see imports.SecondOf.
+func copyBySecond(ctx context.Context, history, engine searchable, imported *feedpb.Event) (*feedpb.Found, error) {
+	trade, second := imported.GetTrade(), imports.SecondOf(imported.Time)
+	equalIn := func(cluster searchable) ([]*feedpb.Found, error) {
+		q := &Question{Lookup: Trades, Instrument: imported.Instrument, Since: second, Until: second + int64(time.Second), Limit: pageEventsMax}
+		return findTrades(ctx, cluster, q, math.MaxInt, func(other *feedpb.Trade) bool { return hasAmounts(other, trade) })
+	}
+	own, err := equalIn(engine)
+	lacksID := func(f *feedpb.Found) bool { return trade.TradeId == 0 || f.Event.GetTrade().TradeId == 0 }
+	if err != nil || !slices.ContainsFunc(own, lacksID) {
+		return nil, err
+	}
+	isOwn, err := isOfOwnVenue(ctx, history, imported.Instrument)
+	if err != nil || !isOwn {
+		return nil, err
+	}
+	equal, err := equalIn(history)
+	nth := slices.IndexFunc(equal, func(f *feedpb.Found) bool { return f.Event.GlobalSeq == imported.GlobalSeq })
+	nth -= max(len(equal)-len(own), 0)
+	if nth < 0 || !lacksID(own[nth]) {
+		return nil, err
+	}
+	return own[nth], nil
+}
+
+func isOfOwnVenue(ctx context.Context, history searchable, instrument string) (bool, error) {
+	records, hasCatalog := recordsOf(history)
+	symbol, err := record.PublishedSymbol(instrument)
+	if err != nil || !hasCatalog {
+		return false, err
+	}
+	terms, err := catalog.Find(ctx, records.shelf(), symbol, 0)
+	return terms.Fields == catalog.DigestOf(record.MakeOwnFields(imports.OwnVenue())), err
+}
+
+// around asks for a market's trades near a span of time.
+func around(instrument string, first, last int64) *Question {
+	slack := imports.ClockSlack.Nanoseconds()
+	return &Question{Lookup: Trades, Instrument: instrument, Since: first - slack + 1, Until: last + slack, Limit: 1}
+}
+
+// findTrades returns the fitting trades in their stored order. It stops once it has enough.
+func findTrades(ctx context.Context, cluster searchable, q *Question, enough int, fits func(*feedpb.Trade) bool) (all []*feedpb.Found, _ error) {
+	for before := newest; before != 0 && len(all) < enough; {
+		found, err := cluster.sheet(ctx, Viewer{All: true}, q, before)
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range found.entries {
+			if trade := e.found.GetEvent().GetTrade(); trade != nil && !e.isLeftOut && fits(trade) {
+				all = append(all, e.found)
+			}
+		}
+		before = found.next
+	}
+	slices.SortFunc(all, func(a, b *feedpb.Found) int { return cmp.Compare(a.Event.GlobalSeq, b.Event.GlobalSeq) })
+	return all, nil
+}
+
+func hasAmounts(a, b *feedpb.Trade) bool {
+	return mayEqual(a.Price, b.Price) && mayEqual(a.Quantity, b.Quantity)
+}
+
+// mayEqual ignores the zeros that a tick or a lot adds. A trade in lots of an unknown size has no quantity.
+func mayEqual(a, b string) bool {
+	x, isA := new(big.Rat).SetString(a)
+	y, isB := new(big.Rat).SetString(b)
+	return !isA || !isB || x.Cmp(y) == 0
 }

@@ -39,7 +39,7 @@ func TestAnImportedSideIsFoundOnlyWhereTheEngineHasNoOther(t *testing.T) {
 		history, engine := copyOf(c.imported).(searchable), copyOf(c.own).(searchable)
 		found, err := history.sheet(t.Context(), Viewer{All: true}, &Question{Lookup: Fills}, newest)
 		if err == nil {
-			err = (&comparison{history: history, engine: engine, q: &c.q}).mark(t.Context(), found.entries)
+			err = markTradesOf(t.Context(), history, engine, &c.q, found.entries)
 		}
 		if err != nil || found.entries[0].isLeftOut == c.isFound {
 			t.Errorf("%s: it should be found: %t; %v", name, c.isFound, err)
@@ -53,7 +53,7 @@ func TestAnotherVenuesSaleIsNotTheEnginesPurchase(t *testing.T) {
 		history.trades[0].GetTrade().TakerSide, engine.trades[0].GetTrade().TakerSide = side, feedpb.Side_SIDE_BUY
 		found, err := history.sheet(t.Context(), Viewer{All: true}, q, newest)
 		if err == nil {
-			err = (&comparison{history: history, engine: engine, q: q}).mark(t.Context(), found.entries)
+			err = markTradesOf(t.Context(), history, engine, q, found.entries)
 		}
 		if err != nil || found.entries[0].isLeftOut == isFound {
 			t.Errorf("with the side %v, it should be found: %t; %v", side, isFound, err)
@@ -77,7 +77,7 @@ func TestAnImportedSideHasTheBustOfTheEnginesCopy(t *testing.T) {
 	engine.trades[0].GetTrade().MakerAccount = 0
 	found, err := history.sheet(t.Context(), Viewer{All: true}, q, newest)
 	if err == nil {
-		err = (&comparison{history: history, engine: busted{engine}, q: q}).mark(t.Context(), found.entries)
+		err = markTradesOf(t.Context(), history, busted{engine}, q, found.entries)
 	}
 	if e := found.entries[0]; err != nil || e.isLeftOut || e.found.Bust.GetGlobalSeq() != 9 {
 		t.Errorf("%+v, %v", e, err)

@@ -633,6 +633,173 @@ func (x *TextsPart) GetThrough() uint64 {
 	return 0
 }
 
+type DoubtsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The names of the engines' clusters.
+	Engines       []string `protobuf:"bytes,1,rep,name=engines,proto3" json:"engines,omitempty"`
+	Instruments   []string `protobuf:"bytes,2,rep,name=instruments,proto3" json:"instruments,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DoubtsRequest) Reset() {
+	*x = DoubtsRequest{}
+	mi := &file_feed_lakepb_lake_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DoubtsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DoubtsRequest) ProtoMessage() {}
+
+func (x *DoubtsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_feed_lakepb_lake_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DoubtsRequest.ProtoReflect.Descriptor instead.
+func (*DoubtsRequest) Descriptor() ([]byte, []int) {
+	return file_feed_lakepb_lake_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *DoubtsRequest) GetEngines() []string {
+	if x != nil {
+		return x.Engines
+	}
+	return nil
+}
+
+func (x *DoubtsRequest) GetInstruments() []string {
+	if x != nil {
+		return x.Instruments
+	}
+	return nil
+}
+
+type DoubtsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Doubts        []*Doubt               `protobuf:"bytes,1,rep,name=doubts,proto3" json:"doubts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DoubtsResponse) Reset() {
+	*x = DoubtsResponse{}
+	mi := &file_feed_lakepb_lake_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DoubtsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DoubtsResponse) ProtoMessage() {}
+
+func (x *DoubtsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_feed_lakepb_lake_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DoubtsResponse.ProtoReflect.Descriptor instead.
+func (*DoubtsResponse) Descriptor() ([]byte, []int) {
+	return file_feed_lakepb_lake_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *DoubtsResponse) GetDoubts() []*Doubt {
+	if x != nil {
+		return x.Doubts
+	}
+	return nil
+}
+
+// Doubt stands for a market's imported trades from one time to another, in Unix microseconds.
+type Doubt struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Instrument string                 `protobuf:"bytes,1,opt,name=instrument,proto3" json:"instrument,omitempty"`
+	First      int64                  `protobuf:"varint,2,opt,name=first,proto3" json:"first,omitempty"`
+	Last       int64                  `protobuf:"varint,3,opt,name=last,proto3" json:"last,omitempty"`
+	// For the user.
+	Explanation   string `protobuf:"bytes,4,opt,name=explanation,proto3" json:"explanation,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Doubt) Reset() {
+	*x = Doubt{}
+	mi := &file_feed_lakepb_lake_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Doubt) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Doubt) ProtoMessage() {}
+
+func (x *Doubt) ProtoReflect() protoreflect.Message {
+	mi := &file_feed_lakepb_lake_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Doubt.ProtoReflect.Descriptor instead.
+func (*Doubt) Descriptor() ([]byte, []int) {
+	return file_feed_lakepb_lake_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *Doubt) GetInstrument() string {
+	if x != nil {
+		return x.Instrument
+	}
+	return ""
+}
+
+func (x *Doubt) GetFirst() int64 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *Doubt) GetLast() int64 {
+	if x != nil {
+		return x.Last
+	}
+	return 0
+}
+
+func (x *Doubt) GetExplanation() string {
+	if x != nil {
+		return x.Explanation
+	}
+	return ""
+}
+
 var File_feed_lakepb_lake_proto protoreflect.FileDescriptor
 
 const file_feed_lakepb_lake_proto_rawDesc = "" +
@@ -675,12 +842,25 @@ const file_feed_lakepb_lake_proto_rawDesc = "" +
 	"\x05kinds\x18\x01 \x01(\fR\x05kinds\x12\x18\n" +
 	"\anumbers\x18\x02 \x03(\x06R\anumbers\x12\x14\n" +
 	"\x05texts\x18\x03 \x03(\x06R\x05texts\x12\x18\n" +
-	"\athrough\x18\x04 \x01(\x04R\athrough2\xd9\x02\n" +
+	"\athrough\x18\x04 \x01(\x04R\athrough\"K\n" +
+	"\rDoubtsRequest\x12\x18\n" +
+	"\aengines\x18\x01 \x03(\tR\aengines\x12 \n" +
+	"\vinstruments\x18\x02 \x03(\tR\vinstruments\"F\n" +
+	"\x0eDoubtsResponse\x124\n" +
+	"\x06doubts\x18\x01 \x03(\v2\x1c.countinghouse.lake.v1.DoubtR\x06doubts\"s\n" +
+	"\x05Doubt\x12\x1e\n" +
+	"\n" +
+	"instrument\x18\x01 \x01(\tR\n" +
+	"instrument\x12\x14\n" +
+	"\x05first\x18\x02 \x01(\x03R\x05first\x12\x12\n" +
+	"\x04last\x18\x03 \x01(\x03R\x04last\x12 \n" +
+	"\vexplanation\x18\x04 \x01(\tR\vexplanation2\xb0\x03\n" +
 	"\x04Lake\x12O\n" +
 	"\x04Find\x12\".countinghouse.lake.v1.FindRequest\x1a#.countinghouse.lake.v1.FindResponse\x12V\n" +
 	"\bDescribe\x12&.countinghouse.lake.v1.DescribeRequest\x1a\".countinghouse.lake.v1.Description\x12V\n" +
 	"\aPresent\x12%.countinghouse.lake.v1.PresentRequest\x1a\".countinghouse.lake.v1.PresentPart0\x01\x12P\n" +
-	"\x05Texts\x12#.countinghouse.lake.v1.TextsRequest\x1a .countinghouse.lake.v1.TextsPart0\x01B4Z2github.com/countinghouse/countinghouse/feed/lakepbb\x06proto3"
+	"\x05Texts\x12#.countinghouse.lake.v1.TextsRequest\x1a .countinghouse.lake.v1.TextsPart0\x01\x12U\n" +
+	"\x06Doubts\x12$.countinghouse.lake.v1.DoubtsRequest\x1a%.countinghouse.lake.v1.DoubtsResponseB4Z2github.com/countinghouse/countinghouse/feed/lakepbb\x06proto3"
 
 var (
 	file_feed_lakepb_lake_proto_rawDescOnce sync.Once
@@ -694,7 +874,7 @@ func file_feed_lakepb_lake_proto_rawDescGZIP() []byte {
 	return file_feed_lakepb_lake_proto_rawDescData
 }
 
-var file_feed_lakepb_lake_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_feed_lakepb_lake_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_feed_lakepb_lake_proto_goTypes = []any{
 	(*LakeName)(nil),        // 0: countinghouse.lake.v1.LakeName
 	(*FindRequest)(nil),     // 1: countinghouse.lake.v1.FindRequest
@@ -705,25 +885,31 @@ var file_feed_lakepb_lake_proto_goTypes = []any{
 	(*PresentPart)(nil),     // 6: countinghouse.lake.v1.PresentPart
 	(*TextsRequest)(nil),    // 7: countinghouse.lake.v1.TextsRequest
 	(*TextsPart)(nil),       // 8: countinghouse.lake.v1.TextsPart
+	(*DoubtsRequest)(nil),   // 9: countinghouse.lake.v1.DoubtsRequest
+	(*DoubtsResponse)(nil),  // 10: countinghouse.lake.v1.DoubtsResponse
+	(*Doubt)(nil),           // 11: countinghouse.lake.v1.Doubt
 }
 var file_feed_lakepb_lake_proto_depIdxs = []int32{
-	0, // 0: countinghouse.lake.v1.FindRequest.lake:type_name -> countinghouse.lake.v1.LakeName
-	0, // 1: countinghouse.lake.v1.DescribeRequest.lake:type_name -> countinghouse.lake.v1.LakeName
-	0, // 2: countinghouse.lake.v1.PresentRequest.lake:type_name -> countinghouse.lake.v1.LakeName
-	0, // 3: countinghouse.lake.v1.TextsRequest.lake:type_name -> countinghouse.lake.v1.LakeName
-	1, // 4: countinghouse.lake.v1.Lake.Find:input_type -> countinghouse.lake.v1.FindRequest
-	3, // 5: countinghouse.lake.v1.Lake.Describe:input_type -> countinghouse.lake.v1.DescribeRequest
-	5, // 6: countinghouse.lake.v1.Lake.Present:input_type -> countinghouse.lake.v1.PresentRequest
-	7, // 7: countinghouse.lake.v1.Lake.Texts:input_type -> countinghouse.lake.v1.TextsRequest
-	2, // 8: countinghouse.lake.v1.Lake.Find:output_type -> countinghouse.lake.v1.FindResponse
-	4, // 9: countinghouse.lake.v1.Lake.Describe:output_type -> countinghouse.lake.v1.Description
-	6, // 10: countinghouse.lake.v1.Lake.Present:output_type -> countinghouse.lake.v1.PresentPart
-	8, // 11: countinghouse.lake.v1.Lake.Texts:output_type -> countinghouse.lake.v1.TextsPart
-	8, // [8:12] is the sub-list for method output_type
-	4, // [4:8] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	0,  // 0: countinghouse.lake.v1.FindRequest.lake:type_name -> countinghouse.lake.v1.LakeName
+	0,  // 1: countinghouse.lake.v1.DescribeRequest.lake:type_name -> countinghouse.lake.v1.LakeName
+	0,  // 2: countinghouse.lake.v1.PresentRequest.lake:type_name -> countinghouse.lake.v1.LakeName
+	0,  // 3: countinghouse.lake.v1.TextsRequest.lake:type_name -> countinghouse.lake.v1.LakeName
+	11, // 4: countinghouse.lake.v1.DoubtsResponse.doubts:type_name -> countinghouse.lake.v1.Doubt
+	1,  // 5: countinghouse.lake.v1.Lake.Find:input_type -> countinghouse.lake.v1.FindRequest
+	3,  // 6: countinghouse.lake.v1.Lake.Describe:input_type -> countinghouse.lake.v1.DescribeRequest
+	5,  // 7: countinghouse.lake.v1.Lake.Present:input_type -> countinghouse.lake.v1.PresentRequest
+	7,  // 8: countinghouse.lake.v1.Lake.Texts:input_type -> countinghouse.lake.v1.TextsRequest
+	9,  // 9: countinghouse.lake.v1.Lake.Doubts:input_type -> countinghouse.lake.v1.DoubtsRequest
+	2,  // 10: countinghouse.lake.v1.Lake.Find:output_type -> countinghouse.lake.v1.FindResponse
+	4,  // 11: countinghouse.lake.v1.Lake.Describe:output_type -> countinghouse.lake.v1.Description
+	6,  // 12: countinghouse.lake.v1.Lake.Present:output_type -> countinghouse.lake.v1.PresentPart
+	8,  // 13: countinghouse.lake.v1.Lake.Texts:output_type -> countinghouse.lake.v1.TextsPart
+	10, // 14: countinghouse.lake.v1.Lake.Doubts:output_type -> countinghouse.lake.v1.DoubtsResponse
+	10, // [10:15] is the sub-list for method output_type
+	5,  // [5:10] is the sub-list for method input_type
+	5,  // [5:5] is the sub-list for extension type_name
+	5,  // [5:5] is the sub-list for extension extendee
+	0,  // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_feed_lakepb_lake_proto_init() }
@@ -742,7 +928,7 @@ func file_feed_lakepb_lake_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_feed_lakepb_lake_proto_rawDesc), len(file_feed_lakepb_lake_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

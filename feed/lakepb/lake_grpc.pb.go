@@ -26,6 +26,7 @@ const (
 	Lake_Describe_FullMethodName = "/countinghouse.lake.v1.Lake/Describe"
 	Lake_Present_FullMethodName  = "/countinghouse.lake.v1.Lake/Present"
 	Lake_Texts_FullMethodName    = "/countinghouse.lake.v1.Lake/Texts"
+	Lake_Doubts_FullMethodName   = "/countinghouse.lake.v1.Lake/Doubts"
 )
 
 // LakeClient is the client API for Lake service.
@@ -40,6 +41,8 @@ type LakeClient interface {
 	Present(ctx context.Context, in *PresentRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[PresentPart], error)
 	// Texts sends the ids that have a text, from the oldest on. A writer learns from them what v0.8 has trimmed.
 	Texts(ctx context.Context, in *TextsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[TextsPart], error)
+	// Doubts says which trades of history may be an engine's in another form. Only an SQL server knows.
+	Doubts(ctx context.Context, in *DoubtsRequest, opts ...grpc.CallOption) (*DoubtsResponse, error)
 }
 
 type lakeClient struct {
@@ -108,6 +111,16 @@ func (c *lakeClient) Texts(ctx context.Context, in *TextsRequest, opts ...grpc.C
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Lake_TextsClient = grpc.ServerStreamingClient[TextsPart]
 
+func (c *lakeClient) Doubts(ctx context.Context, in *DoubtsRequest, opts ...grpc.CallOption) (*DoubtsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DoubtsResponse)
+	err := c.cc.Invoke(ctx, Lake_Doubts_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // LakeServer is the server API for Lake service.
 // All implementations must embed UnimplementedLakeServer
 // for forward compatibility.
@@ -120,6 +133,8 @@ type LakeServer interface {
 	Present(*PresentRequest, grpc.ServerStreamingServer[PresentPart]) error
 	// Texts sends the ids that have a text, from the oldest on. A writer learns from them what v0.8 has trimmed.
 	Texts(*TextsRequest, grpc.ServerStreamingServer[TextsPart]) error
+	// Doubts says which trades of history may be an engine's in another form. Only an SQL server knows.
+	Doubts(context.Context, *DoubtsRequest) (*DoubtsResponse, error)
 	mustEmbedUnimplementedLakeServer()
 }
 
@@ -141,6 +156,9 @@ func (UnimplementedLakeServer) Present(*PresentRequest, grpc.ServerStreamingServ
 }
 func (UnimplementedLakeServer) Texts(*TextsRequest, grpc.ServerStreamingServer[TextsPart]) error {
 	return status.Error(codes.Unimplemented, "method Texts not implemented")
+}
+func (UnimplementedLakeServer) Doubts(context.Context, *DoubtsRequest) (*DoubtsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Doubts not implemented")
 }
 func (UnimplementedLakeServer) mustEmbedUnimplementedLakeServer() {}
 func (UnimplementedLakeServer) testEmbeddedByValue()              {}
@@ -221,6 +239,24 @@ func _Lake_Texts_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Lake_TextsServer = grpc.ServerStreamingServer[TextsPart]
 
+func _Lake_Doubts_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DoubtsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LakeServer).Doubts(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Lake_Doubts_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LakeServer).Doubts(ctx, req.(*DoubtsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Lake_ServiceDesc is the grpc.ServiceDesc for Lake service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -235,6 +271,10 @@ var Lake_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Describe",
 			Handler:    _Lake_Describe_Handler,
+		},
+		{
+			MethodName: "Doubts",
+			Handler:    _Lake_Doubts_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -1,47 +1,90 @@
 package query
 
-// A statement fails if it comes to an imported trade that may be an engine's in another form: see package imports.
+// History may be imported before the engine sends the same trades with other ids, times, amounts or names. No importer is there to
+// refuse that, so a statement or a lookup fails if it comes to such trades. Only trades without a pair count here, and a file with
+// imports.Further is never doubted. doubted.sql has the rules:
+//
+//   - Interleaved: in the venue's own market, an imported trade follows an engine's trade that lies within the time of the same file.
+//   - Contradicted: in such a market, the engine has a trade with the same id and time, but other amounts.
+//   - Resent: the engine begins a market with copies of imported trades: all its openers, or those up to history's last. A copy has the
+//     same amounts and no other accounts or orders. It has the same id or orders, or else is near, and its id does not continue history's.
+//     This rule also holds in a market with imports.Unclaimed, from beyondChance copies on.
+//   - Shifted: beyondChance openers each have the amounts of only one imported trade, and all are equally far from it in time.
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
+	"slices"
 	"strings"
-	"text/template"
 	"time"
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
 
 	"github.com/countinghouse/countinghouse/lake/query/internal/prune"
-	"github.com/countinghouse/countinghouse/lake/tables"
-	"github.com/countinghouse/countinghouse/lake/warehouse"
-	"github.com/countinghouse/countinghouse/record/imports"
+	"github.com/countinghouse/countinghouse/storagenode/clusters"
 )
+
+// Doubt stands for a market's imported trades that may be an engine's in another form. Times are in Unix microseconds.
+type Doubt struct {
+	Instrument  string
+	First, Last int64
+
+	engine, suspectInstrument string
+	suspectTime               int64
+}
+
+func (d *Doubt) Error() string {
+	at := func(micros int64) string { return time.UnixMicro(micros).UTC().Format(time.RFC3339Nano) }
+	return fmt.Sprintf("the imported trades of %s from %s to %s may count twice: the engine's cluster %s seems to have them with other ids, times, amounts or names, "+
+		"from its trade of %s at %s on. To see both, query stored.trades. `countinghouse import --list` shows the number of the import. "+
+		"Export its file as the engine has these trades, or without them, and import that with --undo NUMBER --own-venue. Add --merge only if they are further trades of your venue. "+
+		"If they are another venue's, give --undo NUMBER alone, and then import the file with --engine history-NAME",
+		d.Instrument, at(d.First), at(d.Last), d.engine, d.suspectInstrument, at(d.suspectTime))
+}
+
+// Doubts compares the newest state of history with that of some engines, in some markets.
+func (e *Engine) Doubts(ctx context.Context, engines, instruments []string) (all []*Doubt, _ error) {
+	at := e.pinLater()
+	defer at.Release()
+	var needed []*cluster
+	for _, name := range append([]string{clusters.ImportsName}, engines...) {
+		i := slices.IndexFunc(at.clusters, func(cl *cluster) bool { return cl.entry != nil && cl.entry.Name == name })
+		if i < 0 {
+			return nil, fmt.Errorf("the SQL server's --clusters lacks %.70q", name)
+		}
+		if !slices.Contains(needed, at.clusters[i]) {
+			needed = append(needed, at.clusters[i])
+		}
+	}
+	cuts, err := at.read(ctx, needed)
+	if err != nil {
+		return nil, err
+	}
+	for _, engine := range enginesAmong(cuts) {
+		found, err := engine.doubtsOf(ctx, cuts[0])
+		if err != nil {
+			return nil, err
+		}
+		for instrument, d := range found {
+			if slices.Contains(instruments, instrument) {
+				all = append(all, d)
+			}
+		}
+	}
+	return all, nil
+}
 
 // certainMacro(time, instrument) is true of an imported trade, or fails.
 const certainMacro = "internal_is_certain"
-
-//go:embed doubted.sql
-var doubtedText string
-
-var doubtedQuery = template.Must(template.New("doubted").Parse(doubtedText))
-
-// doubtedTimes returns, in microseconds, from when an imported trade can be doubted, and up to when an engine's can be the cause.
-func doubtedTimes(history, engine *cut) (after, before int64, mayDoubt bool) {
-	_, last := history.tradeTimes()
-	first, _ := engine.tradeTimes()
-	slack := imports.ZoneSlack.Microseconds()
-	return first - slack, last + slack, history.mayContinue() && first < last+slack
-}
 
 // certain defines certainMacro.
 func (c *cut) certain(cuts []*cut) *definition {
 	d, conditions := new(definition), []string{"true"}
 	for _, e := range enginesAmong(cuts) {
-		if after, _, mayDoubt := doubtedTimes(c, e); mayDoubt {
+		if times, mayDoubt := cutoverOf(c, e); mayDoubt {
 			historyKey, engineKey := c.of.prefix+keyMacro, e.of.prefix+keyMacro
 			d.uses = append(d.uses, historyKey, engineKey)
-			conditions = append(conditions, fmt.Sprintf("if(moment <= %s, true, %s(moment, market, %s(), %s()))", moment(after), prune.Certain, historyKey, engineKey))
+			conditions = append(conditions, fmt.Sprintf("if(moment <= %s, true, %s(moment, market, %s(), %s()))", moment(times.after), prune.Certain, historyKey, engineKey))
 		}
 	}
 	d.text = createMacro + c.of.prefix + certainMacro + "(moment, market) AS (" + strings.Join(conditions, " AND ") + ")"
@@ -58,122 +101,16 @@ func (e *Engine) refuseDoubted(arguments []Vector, rows int, out bindings.Vector
 	if err != nil {
 		return err
 	}
-	doubted, err := engine.cut.doubtsOf(history.ctx, history.cut)
+	found, err := engine.cut.doubtsOf(history.ctx, history.cut)
 	if err != nil {
 		return fmt.Errorf("compare history with the cluster %s: %w", engine.cut.of.entry.Name, err)
 	}
 	results := Slice[bool](writable(out), rows)
 	for row, at := range Slice[int64](&arguments[0], rows) {
-		instrument := arguments[1].Bytes(row)
-		if times, has := doubted[string(instrument)]; has && times.first <= at && at <= times.last {
-			return imports.Doubt(string(instrument), time.UnixMicro(at), engine.cut.of.entry.Name)
+		if d := found[string(arguments[1].Bytes(row))]; d != nil && d.First <= at && at <= d.Last {
+			return d
 		}
 		results[row] = true
 	}
 	return nil
-}
-
-// doubts has the times of the first and the last doubted trade of each market, in microseconds.
-type doubts map[string]doubtedSpan
-
-type doubtedSpan struct{ first, last int64 }
-
-// lastDoubts is what an engine's last comparison with history has found. Only a holder of the token may use it.
-type lastDoubts struct {
-	token chan struct{}
-	found doubts
-
-	history                       *memos // stands for its lake
-	historyThrough, engineThrough uint64
-	end                           uint64 // of the engine's trades that matter
-}
-
-// doubtsOf compares an engine with history, unless neither has got trades that matter since the last time.
-func (c *cut) doubtsOf(ctx context.Context, history *cut) (doubts, error) {
-	last := &c.memos.doubts
-	select {
-	case last.token <- struct{}{}:
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	}
-	defer func() { <-last.token }()
-	isSameHistory := last.history == history.memos && last.historyThrough == history.through
-	if isSameHistory && last.engineThrough == c.through {
-		return last.found, nil
-	}
-	_, before, _ := doubtedTimes(history, c)
-	end, err := c.endOfTradesBefore(ctx, before)
-	found := last.found
-	if isOutdated := !isSameHistory || last.end != end; err == nil && isOutdated {
-		found, err = findDoubts(ctx, history, c)
-	}
-	if err != nil {
-		return nil, err
-	}
-	last.found, last.history, last.historyThrough, last.engineThrough, last.end = found, history.memos, history.through, c.through, end
-	return found, nil
-}
-
-// endOfTradesBefore returns a global sequence number after which no trade is earlier than a time.
-func (c *cut) endOfTradesBefore(ctx context.Context, micros int64) (end uint64, _ error) {
-	mayBeEarlier := func(f *warehouse.File) bool {
-		first, _, isKnown := f.Range("time")
-		return !isKnown || first < micros
-	}
-	for f, err := range c.lake[tables.Trades].Each(ctx, mayBeEarlier) {
-		if err != nil {
-			return 0, err
-		}
-		end = max(end, f.Last)
-	}
-	for _, f := range c.liveFiles(tables.Trades) {
-		if f.earliest < micros {
-			end = max(end, f.last)
-		}
-	}
-	return min(end, c.through), nil
-}
-
-// findDoubts runs on a connection of its own, while a statement waits.
-func findDoubts(ctx context.Context, history, engine *cut) (doubts, error) {
-	conn, err := history.of.engine.connectBare()
-	if err != nil {
-		return nil, err
-	}
-	defer conn.disconnect()
-	conn.see(ctx, []*cut{history, engine})
-	search := doubtSearch(history, engine)
-	if err := conn.define(ctx, search.uses, conn.finder(conn.seen...)); err != nil {
-		return nil, err
-	}
-	if conn.selects() {
-		end, err := conn.beginPlanned(ctx, search.text)
-		if err != nil {
-			return nil, err
-		}
-		defer end()
-	}
-	found := make(doubts)
-	err = conn.forRows(ctx, search.text, func(columns []Vector, row int) {
-		found[string(columns[0].Bytes(row))] = doubtedSpan{At[int64](&columns[1], row), At[int64](&columns[2], row)}
-	})
-	return found, err
-}
-
-// doubtSearch returns the query for doubts.
-func doubtSearch(history, engine *cut) *definition {
-	d := new(definition)
-	near, _ := overlapOf(history, engine)
-	after, before, _ := doubtedTimes(history, engine)
-	var text strings.Builder
-	_ = doubtedQuery.Execute(&text, map[string]any{ // writing to a Builder does not fail
-		"Imported": history.of.prefix + comparedMacro + "()", "Sent": engine.of.prefix + comparedMacro + "()",
-		"Own": d.ownMarkets(history), "Pairs": d.pairs(near, "h.global_seq AS imported_seq, e.global_seq AS sent_seq", 1),
-		"NearAfter": near.after, "NearBefore": near.before, "FarAfter": moment(after), "FarBefore": moment(before),
-		"Pattern": quote(imports.MarksPattern), "AtFirst": imports.AtFirst, "Further": imports.Further, "Unclaimed": imports.Unclaimed, "TailTrades": imports.TailTrades,
-		"Rounding": imports.Rounding.Microseconds(), "ZoneSlack": imports.ZoneSlack.Microseconds(),
-		"ReachWithID": imports.Reach(true).Microseconds(), "ReachWithoutID": imports.Reach(false).Microseconds(),
-	})
-	d.text = text.String()
-	return d
 }

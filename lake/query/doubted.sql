@@ -1,52 +1,97 @@
-{{- /* The times of each market's doubted trades: see doubted.go. An engine can have far more trades in history's time than fit into memory, so they are only streamed. */ -}}
+{{- /* The rules of doubted.go. It gives a row for each market that is watched, and then for each in which the engine has all its openers.
+An engine can have far more trades in history's time than fit into memory, so they are only streamed. */ -}}
+{{- define "compared"}}SELECT global_seq, time, epoch_us(time) AS micros, instrument, price, quantity, taker_side, trade_id, label_id, data
+{{- range .Roles}},
+    try_cast({{.}}_id AS UBIGINT) AS {{.}}_account_number, coalesce({{.}}_account_text, if({{.}}_account_number IS NULL, {{.}}_id, NULL)) AS {{.}}_account_text,
+    if({{.}}_order_id IN (0, text_id({{.}}_order_text)), NULL, {{.}}_order_id) AS {{.}}_order_number, {{.}}_order_text
+{{- end}}
+{{- end}}
+{{- define "lacking"}}UNION ALL BY NAME SELECT NULL::BLOB AS data
+{{- range .Roles}}, '' AS {{.}}_id, '' AS {{.}}_account_text, 0::UTINYINT AS {{.}}_order_id, '' AS {{.}}_order_text{{end}} WHERE false
+{{- end -}}
 WITH own AS MATERIALIZED ({{.Own}}),
 paired AS MATERIALIZED ({{.Pairs}}),
 imported AS NOT MATERIALIZED (
-  SELECT global_seq, time, epoch_us(time) AS micros, instrument, price, quantity, trade_id, instrument IN (FROM own) AS is_own,
-         coalesce(try_cast(regexp_extract(try(decode(data)), {{.Pattern}}, 1) AS INTEGER), 0) AS marks,
-         marks & {{.Further}} = 0 AND global_seq NOT IN (SELECT imported_seq FROM paired) AS is_alone
-  FROM {{.Imported}} WHERE time > {{.FarAfter}}
+  SELECT *, coalesce(try_cast(regexp_extract(try(decode(data)), {{.MarksPattern}}, 1) AS INTEGER), 0) AS marks, global_seq NOT IN (SELECT imported_seq FROM paired) AS is_alone
+  FROM ({{template "compared" .}} FROM (FROM {{.Imported}} WHERE time > {{.After}} {{template "lacking" .}}))
 ),
-sent AS NOT MATERIALIZED (SELECT *, epoch_us(time) AS micros FROM {{.Sent}} WHERE time < {{.FarBefore}}),
-sent_alone AS NOT MATERIALIZED (FROM sent WHERE time < {{.NearBefore}} AND global_seq NOT IN (SELECT sent_seq FROM paired)),
--- An engine's backlog begins with these.
-openers AS MATERIALIZED (SELECT instrument, unnest(min(global_seq, 100)) AS global_seq FROM sent GROUP BY instrument),
--- The file 0 has begun before these trades.
-near AS MATERIALIZED (SELECT *, sum(marks & {{.AtFirst}}) OVER (PARTITION BY instrument ORDER BY time) AS file FROM imported WHERE is_own AND time > {{.NearAfter}}),
-files AS (SELECT instrument, file, if(file = 0, 0, min(micros)) AS earliest, max(micros) AS latest FROM near GROUP BY instrument, file HAVING bool_or(is_alone)),
+sent AS NOT MATERIALIZED (
+  SELECT *, global_seq NOT IN (SELECT sent_seq FROM paired) AS is_alone
+  FROM ({{template "compared" .}} FROM (FROM {{.Sent}} WHERE time < {{.Before}} {{template "lacking" .}}))
+),
+watched AS MATERIALIZED (
+  SELECT instrument, instrument IN (FROM own) AS is_own, max(micros) AS last_micros, arg_max(trade_id, (micros, global_seq)) AS last_id, arg_max(marks, (micros, global_seq)) AS last_marks
+  FROM imported GROUP BY instrument HAVING instrument IN (FROM own) OR last_marks & {{.Unclaimed}} <> 0
+),
 
-after_another AS (
-  SELECT instrument, micros FROM near JOIN (
-    SELECT f.instrument, file, min(e.micros) AS since FROM sent_alone e JOIN files f ON e.instrument = f.instrument AND e.micros BETWEEN earliest AND latest GROUP BY ALL
-  ) USING (instrument, file) WHERE is_alone AND micros + {{.Rounding}} > since
+-- The times from one end of a file to the next, unless they lie between two files. A file that has added no last trade has no mark there.
+files AS (
+  SELECT instrument, coalesce(lag(micros) OVER w, 0) AS earliest, micros AS latest, coalesce(lag(marks) OVER w, {{.AtLast}}) AS marks_before FROM (
+    SELECT instrument, micros, marks FROM imported WHERE marks <> 0 UNION SELECT instrument, last_micros, last_marks FROM watched
+  ) WHERE instrument IN (FROM own)
+  WINDOW w AS (PARTITION BY instrument ORDER BY micros, marks & {{.AtFirst}}, marks & {{.AtLast}} DESC)
+  QUALIFY NOT (marks & {{.AtFirst}} <> 0 AND marks_before & {{.AtLast}} <> 0)
+      AND NOT (marks & {{.Further}} <> 0 OR marks_before & {{.Further}} <> 0 AND marks_before & {{.AtLast}} = 0)
 ),
--- The markets that only one of the two has count as one. The period keeps the join from comparing all trades with equal amounts.
-like_another AS (
-  SELECT h.instrument, h.micros FROM (
-    SELECT *, if(instrument IN (SELECT instrument FROM openers), instrument, '') AS market, micros // {{.ReachWithoutID}} + unnest([-1, 0, 1]) AS period FROM near WHERE is_alone
-  ) h SEMI JOIN (
-    SELECT *, unnest([instrument, if(instrument IN (FROM own), NULL, '')]) AS market, micros // {{.ReachWithoutID}} AS period FROM sent_alone
-  ) e ON h.market = e.market AND h.period = e.period AND h.price = e.price AND h.quantity = e.quantity AND {{template "within reach" .}}
+interleaved AS (
+  SELECT h.instrument, h.micros AS since, h.micros AS until, suspect FROM imported h JOIN (
+    SELECT f.instrument, latest, arg_min({'instrument': e.instrument, 'micros': e.micros}, e.micros) AS suspect
+    FROM sent e JOIN files f ON e.instrument = f.instrument AND e.micros BETWEEN earliest AND latest WHERE is_alone AND time < {{.NearBefore}} GROUP BY f.instrument, latest
+  ) f ON h.instrument = f.instrument AND h.micros > suspect.micros - {{.Rounding}} AND h.micros <= latest WHERE is_alone AND time > {{.NearAfter}}
 ),
--- If a file has the wrong zone, all its later trades are moved too.
-moved AS (
-  SELECT h.instrument, unnest([h.micros, epoch_us({{.FarBefore}})]) AS micros FROM imported h JOIN (
-    SELECT *, unnest([nullif(trade_id, 0), label_id]) AS known_by FROM sent
-    WHERE global_seq IN (SELECT global_seq FROM openers) AND global_seq NOT IN (SELECT sent_seq FROM paired)
-  ) e ON h.instrument = e.instrument AND h.trade_id = e.known_by AND h.price = e.price AND h.quantity = e.quantity
-  WHERE is_own AND is_alone AND abs(h.micros - e.micros) < {{.ZoneSlack}}
+-- In a market with pairs, the two have one series of ids.
+contradicted AS (
+  SELECT h.instrument, h.micros AS since, h.micros AS until, {'instrument': e.instrument, 'micros': e.micros} AS suspect
+  FROM (FROM imported WHERE is_alone AND time > {{.NearAfter}}) h JOIN watched USING (instrument) JOIN (
+    SELECT instrument, micros, unnest([nullif(trade_id, 0), label_id]) AS known_by FROM sent WHERE is_alone AND time < {{.NearBefore}}
+  ) e ON h.instrument = e.instrument AND h.trade_id = e.known_by
+  WHERE is_own AND last_marks & {{.Further}} = 0 AND abs(h.micros - e.micros) < if(h.instrument IN (SELECT instrument FROM paired), {{.ClockSlack}}, {{.Rounding}})
 ),
-tails AS (
+
+openers AS MATERIALIZED (
+  SELECT *, row_number() OVER (PARTITION BY instrument ORDER BY global_seq) AS nth, count(*) OVER (PARTITION BY instrument) AS all_openers
+  FROM sent WHERE global_seq IN (SELECT unnest(min(global_seq, {{.Openers}})) FROM sent GROUP BY instrument)
+),
+-- The markets that only one of the two has count as one. A comparison of ids is null if one is missing, or if one is a number and the other a text.
+alike AS (
+  SELECT h.instrument, h.micros, is_own, last_micros, nth, all_openers, {'instrument': e.instrument, 'micros': e.micros} AS suspect,
+         h.trade_id IN (nullif(e.trade_id, 0), e.label_id) AS has_its_id, abs(h.micros - e.micros) < {{.ClockSlack}} AS is_near,
+         last_id <> 0 AND CAST(e.trade_id AS HUGEINT) - last_id BETWEEN 1 AND {{.IDGapMax}} AS continues_ids, 'none' IN (h.taker_side, e.taker_side) AS lacks_roles
+{{- range $kind := .Kinds}}{{range $h := $.Roles}}{{range $e := $.Roles}},
+         coalesce(h.{{$h}}_{{$kind}}_number = e.{{$e}}_{{$kind}}_number, h.{{$h}}_{{$kind}}_text = e.{{$e}}_{{$kind}}_text) AS {{$h}}_{{$e}}_{{$kind}}
+{{- end}}{{end}}{{end}}
   FROM (
-    FROM imported WHERE instrument IN (SELECT instrument FROM imported WHERE marks & {{.Unclaimed}} <> 0 AND NOT is_own)
-    QUALIFY row_number() OVER (PARTITION BY instrument ORDER BY time DESC, global_seq DESC) <= {{.TailTrades}}
-  ) WHERE is_alone
+    SELECT *, if(is_own AND last_marks & {{.NotRenamed}} = 0 AND instrument NOT IN (SELECT instrument FROM openers), '', instrument) AS market
+    FROM imported JOIN watched USING (instrument) WHERE is_alone AND last_marks & {{.Further}} = 0
+  ) h JOIN (
+    SELECT *, unnest([instrument, if(instrument IN (FROM own), NULL, '')]) AS market FROM openers WHERE is_alone
+  ) e ON h.market = e.market AND h.price = e.price AND h.quantity = e.quantity
 ),
-unclaimed AS (
-  SELECT instrument, unnest([min(micros) - {{.ReachWithoutID}}, epoch_us({{.FarBefore}})]) AS micros FROM sent WHERE instrument IN (
-    SELECT h.instrument FROM tails h JOIN sent e ON h.instrument = e.instrument AND h.price = e.price AND h.quantity = e.quantity AND {{template "within reach" .}}
-    GROUP BY h.instrument HAVING count(DISTINCT h.global_seq) = {{.TailTrades}} AND arg_max(marks, h.micros) & {{.Unclaimed}} <> 0
-  ) GROUP BY instrument
+-- A row for each opener. An imported trade that fits it has no other accounts or orders.
+fitted AS MATERIALIZED (
+  SELECT instrument, is_own, last_micros, all_openers, nth, suspect, min(micros) FILTER (is_copy) AS copy_micros, bool_or(is_copy AND micros = last_micros) AS has_last_copy,
+         if(count(*) = 1 AND NOT bool_or(continues_ids), min(micros), NULL) AS only_micros
+  FROM (
+    SELECT *, (maker_maker_account AND taker_taker_account AND maker_maker_order AND taker_taker_order) IS NOT FALSE AS fits_straight,
+              (maker_taker_account AND taker_maker_account AND maker_taker_order AND taker_maker_order) IS NOT FALSE AS fits_crossed,
+              lacks_roles OR maker_taker_account OR taker_maker_account OR maker_taker_order OR taker_maker_order AS may_be_crossed,
+              taker_taker_order OR maker_taker_order AND taker_maker_order AS has_its_orders,
+              has_its_id OR has_its_orders OR is_near AND NOT continues_ids AS is_copy
+    FROM alike
+  ) WHERE fits_straight OR may_be_crossed AND fits_crossed GROUP BY instrument, is_own, last_micros, all_openers, nth, suspect
+),
+-- in_a_row counts the openers before the first that has no copy.
+resent AS (
+  SELECT instrument, since, last_micros, first_suspect FROM (
+    SELECT instrument, is_own, last_micros, all_openers, min(copy_micros) AS since, arg_min(suspect, nth) AS first_suspect, min(nth) FILTER (has_last_copy) AS reaches_end_at,
+           bit_or(1 << (nth - 1)) AS with_copy, bit_count(with_copy & ~(with_copy + 1)) AS in_a_row
+    FROM fitted WHERE copy_micros IS NOT NULL GROUP BY instrument, is_own, last_micros, all_openers, suspect.instrument
+  ) WHERE (in_a_row = all_openers OR reaches_end_at <= in_a_row) AND (is_own OR in_a_row >= {{.BeyondChance}})
+),
+shifted AS (
+  SELECT instrument, only_micros, last_micros, suspect FROM fitted WHERE is_own AND only_micros IS NOT NULL
+  QUALIFY count(*) OVER (PARTITION BY instrument, suspect.instrument ORDER BY only_micros - suspect.micros RANGE BETWEEN {{.Rounding}} PRECEDING AND {{.Rounding}} FOLLOWING) >= {{.BeyondChance}}
 )
-SELECT instrument, min(micros), max(micros) FROM (FROM after_another UNION ALL FROM like_another UNION ALL FROM moved UNION ALL FROM unclaimed) GROUP BY instrument
-{{- define "within reach"}}abs(h.micros - e.micros) < if(h.trade_id = 0, {{.ReachWithoutID}}, {{.ReachWithID}}){{end}}
+SELECT instrument, false, min(since), max(until), min(suspect).instrument, min(suspect).micros
+FROM watched LEFT JOIN (FROM interleaved UNION ALL FROM contradicted UNION ALL FROM resent UNION ALL FROM shifted) USING (instrument) GROUP BY instrument
+UNION ALL SELECT instrument, true, NULL, NULL, NULL, NULL FROM openers WHERE nth = {{.Openers}}

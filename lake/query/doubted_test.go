@@ -12,7 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/clusters"
 )
 
-// History has a file for each of 14 days, and the engine begins an hour after the last.
+// History has a file for each of 14 days, and the engine begins an hour after the last, in another market.
 func TestATradeIsDoubtedOnceTheEngineHasItInAnotherForm(t *testing.T) {
 	long.Scenario(t)
 	t.Parallel()
@@ -23,7 +23,8 @@ func TestATradeIsDoubtedOnceTheEngineHasItInAnotherForm(t *testing.T) {
 	}
 	history.export()
 	spot.now = history.now + time.Hour.Nanoseconds()
-	spot.send(sharedTrade + "15")
+	spot.instrument = "B"
+	spot.send("trade 'price': '6', 'quantity': '1', 'tradeId': 15")
 	both, _ := commonView(t, clusters.Cluster{Name: history.name, Lake: history.lake.Root()}, spot.entry)
 	replies{"select count(*) from trades": "15"}.check(t, "before the copy", both)
 	const newest = "select trade_id from trades order by time desc limit 2"
@@ -31,6 +32,7 @@ func TestATradeIsDoubtedOnceTheEngineHasItInAnotherForm(t *testing.T) {
 		t.Errorf("the newest trades %s are found in %d files of history", ids, files)
 	}
 
+	spot.instrument = "A"
 	spot.send(sharedTrade + "14")
 	replies{
 		"select count(*) from trades":                           "refused: may count twice",

@@ -4,8 +4,7 @@
 -- The trades as they are compared. An account's id is a text.
 CREATE OR REPLACE TEMP MACRO internal_compared() AS TABLE
 SELECT global_seq, time, instrument, price, {{.Quantity}} AS quantity, taker_side, trade_id, {{if .HasLabels "trade_id"}}text_id(trade_text){{else}}NULL{{end}} AS label_id
-{{- if .Continues}}, {{if .Foreign}}data{{else}}NULL::BLOB AS data{{end}}{{end}}
-{{- if .Foreign}}, fields{{range .Roles}},
+{{- if .Foreign}}, fields, data{{range .Roles}},
        CAST({{$.Value "" (print . "_account")}} AS VARCHAR) AS {{.}}_id, {{.}}_account_text, {{.}}_order_id, {{.}}_order_text, {{$.Fee .}} AS {{.}}_fee, {{.}}_fee_asset
 {{- end}}{{end}}
 FROM {{if .Continues}}{{template "unbusted trades" .}}{{else}}temp.main.stored_trades{{end}};

@@ -18,6 +18,9 @@ const RunGoesOn = "-0.000000000000000001"
 // trade if it is nearer than that, and has its instrument, id and amounts. It may have the opposite side only in a market with OwnVenue.
 const ClockSlack = time.Minute
 
+// Rounding is how much earlier a file of whole seconds dates a trade.
+const Rounding = time.Second
+
 // OwnVenue returns the fields with which the importer lists a market of the venue's own history. An engine's market of that name continues it.
 func OwnVenue() map[string]string { return map[string]string{"venue": "own"} }
 

@@ -245,7 +245,12 @@ func (l *liveMarket) nearAlone(first int64) span {
 	if l.alone == (span{}) {
 		return span{}
 	}
-	near := l.alone.widened(imports.Reach(!l.lacksID).Nanoseconds() - 1)
+	reach := imports.Rounding
+	showsEqualClocks := slices.ContainsFunc(l.trades, func(t *liveTrade) bool { return t.isInFiles })
+	if l.lacksID && !showsEqualClocks {
+		reach = imports.ClockSlack
+	}
+	near := l.alone.widened(reach.Nanoseconds() - 1)
 	near.cover(span{First: first})
 	return near
 }
@@ -287,21 +292,4 @@ func (j *job) checkLive(m *market) error {
 	return fmt.Errorf("the files have trades of %s up to %s that the engine's cluster %s lacks, and they lack its trade of %s. "+
 		"If these are the same trades with other times, amounts or ids, they would count twice: export them as the engine has them, or end the files earlier. "+
 		"If they are further trades, give --merge", m.name, timeText(l.alone.Last), l.cluster, timeText(missed.time))
-}
-
-// furtherIn returns the times in which the user vouches that the engine has no new trade in another form. Before an engine has
-// sent, a first --merge is about something else.
-func (j *job) furtherIn(m *market) span {
-	vouches := j.merge || m.live.moved != nil && j.equalRows == equalAreDistinct
-	mayMeanUnreadEngine := j.replace || j.server != ""
-	switch {
-	case !vouches || !j.endsOwn(m):
-		return span{}
-	case m.live.trades != nil:
-		first := slices.MinFunc(m.live.trades, func(a, b *liveTrade) int { return cmp.Compare(a.time, b.time) })
-		return span{first.time - imports.ZoneSlack.Nanoseconds(), allTimes.Last}
-	case mayMeanUnreadEngine:
-		return allTimes
-	}
-	return span{}
 }

@@ -193,7 +193,7 @@ func (j *job) check(ctx context.Context) error {
 	err = cmp.Or(err, j.checkSeam(), j.checkRereading())
 	for _, m := range j.marketsOfFiles() {
 		err = cmp.Or(err, writer.CheckPair(writer.Pair{Instrument: m.name, Tick: m.tick, Lot: m.lot, Base: j.base, Quote: j.quote}), j.checkVenue(m), j.checkLive(m))
-		m.further, m.isUnclaimed = j.furtherIn(m), j.leavesUnclaimed(m)
+		m.marks = j.marksOf(m)
 	}
 	return err
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/cli/table"
 	"github.com/countinghouse/countinghouse/record/decimal"
+	"github.com/countinghouse/countinghouse/record/imports"
 	"github.com/countinghouse/countinghouse/up/tradefile"
 )
 
@@ -49,8 +50,7 @@ type market struct {
 	kept       []*entry // the ended imports of the market that stay
 	files      []*entry
 
-	further     span // the times of the new trades that get imports.Further
-	isUnclaimed bool // see imports.Unclaimed
+	marks imports.Marks // what the ends of its files tell readers
 
 	added           int64
 	quantity, value sum // of the new trades

@@ -40,16 +40,10 @@ func amountsDigest(t tradefile.Trade) uint64 {
 func (s *series) originAt(time int64) origin {
 	o := origin{file: s.digest}
 	if time == s.opener.Time {
-		o.marks |= imports.AtFirst
+		o.marks |= imports.AtFirst | s.market.marks&imports.Further
 	}
 	if time == s.closer.Time {
-		o.marks |= imports.AtLast
-	}
-	if time == s.closer.Time && s.market.isUnclaimed {
-		o.marks |= imports.Unclaimed
-	}
-	if s.market.further.has(time) {
-		o.marks |= imports.Further
+		o.marks |= imports.AtLast | s.market.marks
 	}
 	return o
 }

@@ -54,9 +54,21 @@ func (j *job) endsOwn(m *market) bool {
 	return j.isOwn(m) || m.stored.isOwn && len(m.kept) > 0
 }
 
-// leavesUnclaimed reports whether a market stays apart only because nothing says whose it is.
-func (j *job) leavesUnclaimed(m *market) bool {
-	return j.engine == engine.ImportEngine && m.isOfNoDump && !j.endsOwn(m)
+// marksOf returns market.marks. --merge says nothing of the trades that an engine has yet to send.
+func (j *job) marksOf(m *market) imports.Marks {
+	vouches := j.merge || m.live.moved != nil && j.equalRows == equalAreDistinct
+	meansUnreadEngine := j.server != "" || j.engines == 0 && len(j.undone) > 0
+	switch {
+	case j.engine == engine.ImportEngine && m.isOfNoDump && !j.endsOwn(m):
+		return imports.Unclaimed
+	case !j.endsOwn(m) || !vouches:
+		return 0
+	case m.live.trades != nil || meansUnreadEngine:
+		return imports.Further
+	case j.engines > 0:
+		return imports.NotRenamed
+	}
+	return 0
 }
 
 // venueChanges returns the listings of the markets that become the venue's own, or cease to be.

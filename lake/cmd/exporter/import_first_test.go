@@ -20,6 +20,8 @@ type move struct {
 	id          string        // in the files, with # for the engine's
 	clock       time.Duration // how far the files are ahead
 	edit        [2]string     // what the files have otherwise
+	isRound     bool          // all quantities are 1
+	hasOrders   bool          // the files have the takers' orders, as the engine does
 	isUnclaimed bool          // it is imported without --own-venue, and so without accounts
 	want        string        // the number of its trades
 }
@@ -38,12 +40,27 @@ var moves = []move{
 	{name: "late-without-ids", clock: -3 * time.Second, want: doubted},
 	{name: "other-ids-and-times", id: "T-#", clock: -3 * time.Second, want: doubted},
 	{name: "one-other-quantity", id: "#", edit: [2]string{"Z,4,", "Z,4.5,"}, want: doubted},
+	{name: "another-last-quantity", id: "#", clock: -3 * time.Second, edit: [2]string{"Z,5,", "Z,5.5,"}, want: doubted},
 	{name: "east", id: "#", clock: 8 * time.Hour, want: doubted},
 	{name: "west", id: "#", clock: -5 * time.Hour, want: doubted},
+	{name: "west-without-ids", clock: -5 * time.Hour, want: doubted},
+	{name: "days-later", id: "#", clock: -50 * time.Hour, want: doubted},
+	{name: "west-with-orders", clock: -5 * time.Hour, hasOrders: true, want: doubted},
+	{name: "two-with-other-ids-and-times", id: "T-#", files: "1234", clock: -15 * time.Second, want: doubted},
+	{name: "round-lots", id: "#", files: "12", isRound: true, want: "6"},
+	{name: "round-lots-without-ids", isRound: true, want: "6"},
+	{name: "round-lots-with-orders", files: "12", isRound: true, hasOrders: true, want: "6"},
 	{name: "renamed", id: "#", edit: [2]string{"renamed", "old-name"}, want: doubted},
 	{name: "unclaimed", isUnclaimed: true, want: doubted},
 	{name: "unclaimed-with-ids", id: "#", isUnclaimed: true, want: "6"},
 	{name: "unclaimed-and-unlike", isUnclaimed: true, edit: [2]string{"Z,4,", "Z,4.5,"}, want: "9"},
+}
+
+func (m move) quantityOf(digit rune) rune {
+	if m.isRound {
+		return '1'
+	}
+	return digit
 }
 
 func timeOfTrade(digit rune, clock time.Duration) string {
@@ -60,14 +77,18 @@ func (r importRig) saveMoves() (files [3]string) {
 				nth, account = 2, ""
 			}
 			for _, n := range trades {
-				row := fmt.Sprintf("%s,%c,%d,%s,%s,%s\n", timeOfTrade(n, m.clock), n, 100+i, strings.ReplaceAll(m.id, "#", string(n)), account, m.name)
+				id, order := strings.ReplaceAll(m.id, "#", string(n)), ""
+				if m.hasOrders {
+					order = string(n)
+				}
+				row := fmt.Sprintf("%s,%c,%d,%s,%s,%s,%s\n", timeOfTrade(n, m.clock), m.quantityOf(n), 100+i, id, account, order, m.name)
 				texts[nth] += strings.Replace(row, m.edit[0], m.edit[1], 1)
 			}
 		}
 	}
 	for i, text := range texts {
 		files[i] = filepath.Join(r.TempDir(), fmt.Sprint(i, ".csv"))
-		check(r.T, os.WriteFile(files[i], []byte("time,qty,price,id,maker_account,symbol\n"+text), 0o600))
+		check(r.T, os.WriteFile(files[i], []byte("time,qty,price,id,maker_account,taker_order,symbol\n"+text), 0o600))
 	}
 	return files
 }
@@ -76,8 +97,9 @@ func (r importRig) sendMoves(server string) {
 	var transactions []string
 	for i, m := range moves {
 		for _, n := range cmp.Or(m.sent, "3456") {
-			transactions = append(transactions, fmt.Sprintf(`{"sequence": %d, "time": %q, "events": [{"instrument": %q, "trade": {"tradeId": %c, "quantity": "%[4]c", "price": "%d", "makerAccount": %[5]d}}]}`,
-				len(transactions)+1, timeOfTrade(n, 0), m.name, n, 100+i))
+			transactions = append(transactions, fmt.Sprintf(`{"sequence": %d, "time": %q, "events": [{"instrument": %q,
+				"trade": {"tradeId": %c, "takerOrderId": %[4]c, "quantity": "%c", "price": "%d", "makerAccount": %[6]d}}]}`,
+				len(transactions)+1, timeOfTrade(n, 0), m.name, n, m.quantityOf(n), 100+i))
 		}
 	}
 	answer, err := http.Post("http://"+server+"/v1/publish", "application/json", strings.NewReader(`{"durable": true, "transactions": [`+strings.Join(transactions, ",")+"]}"))
@@ -136,8 +158,9 @@ func (r importRig) beforeTheEngine() {
 	expect("earlier trades", sql.counted("select count(*) from trades where instrument = 'other-ids' and time < '2025-01-02 12:00:25Z'"), "2")
 	expect("bars", sql.counted("select sum(trades) from bars('1d') where instrument = 'other-ids'"), doubted)
 
-	load("--replace", "--own-venue", "--merge", "--equal-rows", "distinct", files[0], files[2])
+	load("--undo", "1,3", "--own-venue", "--merge", "--equal-rows", "distinct", files[0], files[2])
 	expect("further trades in a lookup", r.found(up.HTTP, "trades?instrument=other-ids"), "9")
 	expect("further trades in SQL", sql.counted("select count(*) filter (instrument = 'other-ids') from trades"), "9")
+	expect("a further market", sql.counted("select count(*) from trades where instrument = 'old-name'"), "5")
 	expect("a claimed market", sql.counted("select count(*) from trades where instrument = 'unclaimed'"), "6")
 }

@@ -1,0 +1,175 @@
+package query
+
+// The search for doubts takes as long as a large query. So it is repeated only if history changes, or if the engine gets a trade that matters.
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"strings"
+	"text/template"
+	"time"
+
+	"github.com/countinghouse/countinghouse/lake/tables"
+	"github.com/countinghouse/countinghouse/lake/warehouse"
+	"github.com/countinghouse/countinghouse/record/imports"
+)
+
+const (
+	// cutoverSpan is how much is compared of the end of history, and of the beginning of the engine.
+	cutoverSpan = 7 * 24 * time.Hour
+	// openers is how many of the engine's first trades in a market show that it resends history.
+	openers = 8
+	// beyondChance is how many of them must look like imported trades if only their amounts and times show that.
+	beyondChance = 3
+	// idGapMax is how far above history's last id the engine's may lie, and continue it. Markets may share one series.
+	idGapMax = 1000
+)
+
+//go:embed doubted.sql
+var doubtedText string
+
+var doubtedQuery = template.Must(template.New("doubted").Parse(doubtedText))
+
+// cutover has times in microseconds. The imported trades after the first are compared with the engine's before the last.
+type cutover struct{ after, overlapEnd, before int64 }
+
+// cutoverOf returns false if nothing can be doubted.
+func cutoverOf(history, engine *cut) (cutover, bool) {
+	firstImported, last := history.tradeTimes()
+	first, lastSent := engine.tradeTimes()
+	span := cutoverSpan.Microseconds()
+	m := cutover{min(first, last) - span, last + imports.ClockSlack.Microseconds(), max(first, last) + span}
+	return m, history.mayContinue() && firstImported <= last && first <= lastSent
+}
+
+// doubts is what a search has found.
+type doubts struct {
+	cutover
+	byInstrument map[string]*Doubt
+	watchesAny   bool            // history has a market that can be doubted
+	hasOpened    map[string]bool // the markets in which the engine has all its openers
+}
+
+// lastDoubts is an engine's last search. Only a holder of the token may use it.
+type lastDoubts struct {
+	token chan struct{}
+	doubts
+
+	history                       *memos // stands for its lake
+	historyThrough, engineThrough uint64
+}
+
+// doubtsOf compares an engine with history. It returns the doubts by their instruments.
+func (c *cut) doubtsOf(ctx context.Context, history *cut) (map[string]*Doubt, error) {
+	times, mayDoubt := cutoverOf(history, c)
+	if !mayDoubt {
+		return nil, nil
+	}
+	last := &c.memos.doubts
+	select {
+	case last.token <- struct{}{}:
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	defer func() { <-last.token }()
+	var err error
+	found := last.doubts
+	isOutdated := last.history != history.memos || last.historyThrough != history.through || found.cutover != times
+	if !isOutdated && found.watchesAny && last.engineThrough < c.through {
+		isOutdated, err = c.outdates(ctx, found, last.engineThrough)
+	}
+	if err == nil && isOutdated {
+		found, err = findDoubts(ctx, history, c, times)
+		last.engineThrough = 0
+	}
+	if err != nil {
+		last.history = nil
+		return nil, err
+	}
+	last.doubts, last.history, last.historyThrough, last.engineThrough = found, history.memos, history.through, max(last.engineThrough, c.through)
+	return found.byInstrument, nil
+}
+
+// outdates reports whether a trade after a global_seq may change some doubts.
+func (c *cut) outdates(ctx context.Context, found doubts, after uint64) (matters bool, _ error) {
+	mayMatter := func(f *warehouse.File) bool {
+		first, _, isKnown := f.Range("time")
+		return f.Last > after && (!isKnown || first < found.before)
+	}
+	files, err := c.lake[tables.Trades].Collect(ctx, mayMatter)
+	hasAny := len(files) > 0
+	for _, f := range c.liveFiles(tables.Trades) {
+		hasAny = hasAny || f.last > after && f.earliest < found.before
+	}
+	if err != nil || !hasAny {
+		return false, err
+	}
+	a, err := c.openAside(ctx)
+	if err != nil {
+		return false, err
+	}
+	defer a.disconnect()
+	query := fmt.Sprintf("SELECT instrument, epoch_us(min(time)) FROM (%s) WHERE global_seq > %d GROUP BY instrument", a.rows(tables.Trades, mayMatter), after)
+	err = a.eachRow(query, func(columns []Vector, row int) {
+		earliest, hasOpened := At[int64](&columns[1], row), found.hasOpened[string(columns[0].Bytes(row))]
+		matters = matters || earliest < found.overlapEnd || earliest < found.before && !hasOpened
+	})
+	return matters, err
+}
+
+// findDoubts runs on a connection of its own, while a statement waits.
+func findDoubts(ctx context.Context, history, engine *cut, times cutover) (doubts, error) {
+	found := doubts{cutover: times, byInstrument: make(map[string]*Doubt), hasOpened: make(map[string]bool)}
+	conn, err := history.of.engine.connectBare()
+	if err != nil {
+		return found, err
+	}
+	defer conn.disconnect()
+	conn.see(ctx, []*cut{history, engine})
+	search := doubtSearch(history, engine, times)
+	if err := conn.define(ctx, search.uses, conn.finder(conn.seen...)); err != nil {
+		return found, err
+	}
+	if conn.selects() {
+		end, err := conn.beginPlanned(ctx, search.text)
+		if err != nil {
+			return found, err
+		}
+		defer end()
+	}
+	err = conn.forRows(ctx, search.text, func(columns []Vector, row int) {
+		instrument := string(columns[0].Bytes(row))
+		if hasOpened := At[bool](&columns[1], row); hasOpened {
+			found.hasOpened[instrument] = true
+			return
+		}
+		found.watchesAny = true
+		if !columns[2].Null(row) {
+			found.byInstrument[instrument] = &Doubt{
+				Instrument: instrument, First: At[int64](&columns[2], row), Last: At[int64](&columns[3], row),
+				engine: engine.of.entry.Name, suspectInstrument: string(columns[4].Bytes(row)), suspectTime: At[int64](&columns[5], row),
+			}
+		}
+	})
+	return found, err
+}
+
+// doubtSearch returns the query of doubted.sql.
+func doubtSearch(history, engine *cut, times cutover) *definition {
+	d := new(definition)
+	near, _ := overlapOf(history, engine)
+	var text strings.Builder
+	_ = doubtedQuery.Execute(&text, map[string]any{ // writing to a Builder does not fail
+		"Imported": history.of.prefix + comparedMacro + "()", "Sent": engine.of.prefix + comparedMacro + "()",
+		"Own": d.ownMarkets(history), "Pairs": d.pairs(near, "h.instrument, h.global_seq AS imported_seq, e.global_seq AS sent_seq", 1),
+		"After": moment(times.after), "Before": moment(times.before), "NearAfter": near.after, "NearBefore": near.before,
+		"MarksPattern": quote(imports.MarksPattern), "AtFirst": imports.AtFirst, "AtLast": imports.AtLast,
+		"Further": imports.Further, "Unclaimed": imports.Unclaimed, "NotRenamed": imports.NotRenamed,
+		"Rounding": imports.Rounding.Microseconds(), "ClockSlack": imports.ClockSlack.Microseconds(),
+		"Openers": openers, "BeyondChance": beyondChance, "IDGapMax": idGapMax,
+		"Roles": []string{"maker", "taker"}, "Kinds": []string{"account", "order"},
+	})
+	d.text = text.String()
+	return d
+}
