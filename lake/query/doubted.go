@@ -42,8 +42,9 @@ func (d *Doubt) Error() string {
 		d.Instrument, at(d.First), at(d.Last), d.engine, d.suspectInstrument, at(d.suspectTime))
 }
 
-// Doubts compares the newest state of history with that of some engines, in some markets.
-func (e *Engine) Doubts(ctx context.Context, engines, instruments []string) (all []*Doubt, _ error) {
+// Doubts compares the newest state of history with that of some engines, in some markets. That can take longer than a lookup
+// waits, so it goes on until lasting ends, and a later call has the result.
+func (e *Engine) Doubts(ctx, lasting context.Context, engines, instruments []string) (all []*Doubt, _ error) {
 	at := e.pinLater()
 	defer at.Release()
 	var needed []*cluster
@@ -61,7 +62,7 @@ func (e *Engine) Doubts(ctx context.Context, engines, instruments []string) (all
 		return nil, err
 	}
 	for _, engine := range enginesAmong(cuts) {
-		found, err := engine.doubtsOf(ctx, cuts[0])
+		found, err := engine.doubtsOf(ctx, lasting, cuts[0])
 		if err != nil {
 			return nil, err
 		}
@@ -101,7 +102,7 @@ func (e *Engine) refuseDoubted(arguments []Vector, rows int, out bindings.Vector
 	if err != nil {
 		return err
 	}
-	found, err := engine.cut.doubtsOf(history.ctx, history.cut)
+	found, err := engine.cut.doubtsOf(history.ctx, history.ctx, history.cut)
 	if err != nil {
 		return fmt.Errorf("compare history with the cluster %s: %w", engine.cut.of.entry.Name, err)
 	}

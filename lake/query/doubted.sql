@@ -1,33 +1,33 @@
 {{- /* The rules of doubted.go. It gives a row for each market that is watched, and then for each in which the engine has all its openers.
 An engine can have far more trades in history's time than fit into memory, so they are only streamed. */ -}}
-{{- define "compared"}}SELECT global_seq, time, epoch_us(time) AS micros, instrument, price, quantity, taker_side, trade_id, label_id, data
-{{- range .Roles}},
-    try_cast({{.}}_id AS UBIGINT) AS {{.}}_account_number, coalesce({{.}}_account_text, if({{.}}_account_number IS NULL, {{.}}_id, NULL)) AS {{.}}_account_text,
-    if({{.}}_order_id IN (0, text_id({{.}}_order_text)), NULL, {{.}}_order_id) AS {{.}}_order_number, {{.}}_order_text
-{{- end}}
-{{- end}}
+{{- /* The number and the text of each account and order. Either may be null. */}}
+{{- define "forms"}}{{range .Roles}},
+    try_cast({{.}}_id AS UBIGINT) AS {{.}}_account_number, coalesce({{.}}_account_text, if({{.}}_account_number IS NULL, {{.}}_id, NULL)) AS {{.}}_account_name,
+    if({{.}}_order_id IN (0, text_id({{.}}_order_text)), NULL, {{.}}_order_id) AS {{.}}_order_number, {{.}}_order_text AS {{.}}_order_name
+{{- end}}{{end}}
+{{- /* The columns that the trades of our exchange lack. */}}
 {{- define "lacking"}}UNION ALL BY NAME SELECT NULL::BLOB AS data
 {{- range .Roles}}, '' AS {{.}}_id, '' AS {{.}}_account_text, 0::UTINYINT AS {{.}}_order_id, '' AS {{.}}_order_text{{end}} WHERE false
 {{- end -}}
 WITH own AS MATERIALIZED ({{.Own}}),
 paired AS MATERIALIZED ({{.Pairs}}),
 imported AS NOT MATERIALIZED (
-  SELECT *, coalesce(try_cast(regexp_extract(try(decode(data)), {{.MarksPattern}}, 1) AS INTEGER), 0) AS marks, global_seq NOT IN (SELECT imported_seq FROM paired) AS is_alone
-  FROM ({{template "compared" .}} FROM (FROM {{.Imported}} WHERE time > {{.After}} {{template "lacking" .}}))
+  SELECT *, epoch_us(time) AS micros, global_seq NOT IN (SELECT imported_seq FROM paired) AS is_alone,
+         if(data IS NULL, 0, coalesce(try_cast(regexp_extract(try(decode(data)), {{.MarksPattern}}, 1) AS INTEGER), 0)) AS marks
+  FROM (FROM {{.Imported}} WHERE time > {{.After}} {{template "lacking" .}})
 ),
 sent AS NOT MATERIALIZED (
-  SELECT *, global_seq NOT IN (SELECT sent_seq FROM paired) AS is_alone
-  FROM ({{template "compared" .}} FROM (FROM {{.Sent}} WHERE time < {{.Before}} {{template "lacking" .}}))
+  SELECT *, epoch_us(time) AS micros, global_seq NOT IN (SELECT sent_seq FROM paired) AS is_alone FROM (FROM {{.Sent}} WHERE time < {{.Before}} {{template "lacking" .}})
 ),
 watched AS MATERIALIZED (
-  SELECT instrument, instrument IN (FROM own) AS is_own, max(micros) AS last_micros, arg_max(trade_id, (micros, global_seq)) AS last_id, arg_max(marks, (micros, global_seq)) AS last_marks
+  SELECT instrument, instrument IN (FROM own) AS is_own, max(micros) AS last_micros, arg_max(trade_id, internal_time_and_seq(time, global_seq)) AS last_id, arg_max(marks, internal_time_and_seq(time, global_seq)) AS last_marks
   FROM imported GROUP BY instrument HAVING instrument IN (FROM own) OR last_marks & {{.Unclaimed}} <> 0
 ),
 
 -- The times from one end of a file to the next, unless they lie between two files. A file that has added no last trade has no mark there.
 files AS (
   SELECT instrument, coalesce(lag(micros) OVER w, 0) AS earliest, micros AS latest, coalesce(lag(marks) OVER w, {{.AtLast}}) AS marks_before FROM (
-    SELECT instrument, micros, marks FROM imported WHERE marks <> 0 UNION SELECT instrument, last_micros, last_marks FROM watched
+    SELECT instrument, micros, marks FROM imported WHERE data IS NOT NULL AND marks <> 0 UNION SELECT instrument, last_micros, last_marks FROM watched
   ) WHERE instrument IN (FROM own)
   WINDOW w AS (PARTITION BY instrument ORDER BY micros, marks & {{.AtFirst}}, marks & {{.AtLast}} DESC)
   QUALIFY NOT (marks & {{.AtFirst}} <> 0 AND marks_before & {{.AtLast}} <> 0)
@@ -49,20 +49,20 @@ contradicted AS (
 ),
 
 openers AS MATERIALIZED (
-  SELECT *, row_number() OVER (PARTITION BY instrument ORDER BY global_seq) AS nth, count(*) OVER (PARTITION BY instrument) AS all_openers
+  SELECT *, row_number() OVER (PARTITION BY instrument ORDER BY global_seq) AS nth, count(*) OVER (PARTITION BY instrument) AS all_openers{{template "forms" .}}
   FROM sent WHERE global_seq IN (SELECT unnest(min(global_seq, {{.Openers}})) FROM sent GROUP BY instrument)
 ),
--- The markets that only one of the two has count as one. A comparison of ids is null if one is missing, or if one is a number and the other a text.
+-- The markets that only one of the two has count as one. A comparison of accounts or orders is null if they have no form in common.
 alike AS (
   SELECT h.instrument, h.micros, is_own, last_micros, nth, all_openers, {'instrument': e.instrument, 'micros': e.micros} AS suspect,
          h.trade_id IN (nullif(e.trade_id, 0), e.label_id) AS has_its_id, abs(h.micros - e.micros) < {{.ClockSlack}} AS is_near,
          last_id <> 0 AND CAST(e.trade_id AS HUGEINT) - last_id BETWEEN 1 AND {{.IDGapMax}} AS continues_ids, 'none' IN (h.taker_side, e.taker_side) AS lacks_roles
 {{- range $kind := .Kinds}}{{range $h := $.Roles}}{{range $e := $.Roles}},
-         coalesce(h.{{$h}}_{{$kind}}_number = e.{{$e}}_{{$kind}}_number, h.{{$h}}_{{$kind}}_text = e.{{$e}}_{{$kind}}_text) AS {{$h}}_{{$e}}_{{$kind}}
+         coalesce(h.{{$h}}_{{$kind}}_number = e.{{$e}}_{{$kind}}_number, h.{{$h}}_{{$kind}}_name = e.{{$e}}_{{$kind}}_name) AS {{$h}}_{{$e}}_{{$kind}}
 {{- end}}{{end}}{{end}}
   FROM (
-    SELECT *, if(is_own AND last_marks & {{.NotRenamed}} = 0 AND instrument NOT IN (SELECT instrument FROM openers), '', instrument) AS market
-    FROM imported JOIN watched USING (instrument) WHERE is_alone AND last_marks & {{.Further}} = 0
+    SELECT *, if(is_own AND last_marks & {{.NotRenamed}} = 0 AND instrument NOT IN (SELECT instrument FROM openers), '', instrument) AS market{{template "forms" .}}
+    FROM imported SEMI JOIN (FROM openers WHERE is_alone) USING (price, quantity) JOIN watched USING (instrument) WHERE is_alone AND last_marks & {{.Further}} = 0
   ) h JOIN (
     SELECT *, unnest([instrument, if(instrument IN (FROM own), NULL, '')]) AS market FROM openers WHERE is_alone
   ) e ON h.market = e.market AND h.price = e.price AND h.quantity = e.quantity

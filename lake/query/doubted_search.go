@@ -60,8 +60,8 @@ type lastDoubts struct {
 	historyThrough, engineThrough uint64
 }
 
-// doubtsOf compares an engine with history. It returns the doubts by their instruments.
-func (c *cut) doubtsOf(ctx context.Context, history *cut) (map[string]*Doubt, error) {
+// doubtsOf compares an engine with history. It returns the doubts by their instruments. A search that has begun goes on until lasting ends.
+func (c *cut) doubtsOf(ctx, lasting context.Context, history *cut) (map[string]*Doubt, error) {
 	times, mayDoubt := cutoverOf(history, c)
 	if !mayDoubt {
 		return nil, nil
@@ -74,20 +74,22 @@ func (c *cut) doubtsOf(ctx context.Context, history *cut) (map[string]*Doubt, er
 	}
 	defer func() { <-last.token }()
 	var err error
-	found := last.doubts
-	isOutdated := last.history != history.memos || last.historyThrough != history.through || found.cutover != times
-	if !isOutdated && found.watchesAny && last.engineThrough < c.through {
-		isOutdated, err = c.outdates(ctx, found, last.engineThrough)
-	}
-	if err == nil && isOutdated {
-		found, err = findDoubts(ctx, history, c, times)
-		last.engineThrough = 0
+	isOutdated := last.history != history.memos || last.historyThrough != history.through || last.cutover != times
+	if !isOutdated && last.watchesAny && last.engineThrough < c.through {
+		isOutdated, err = c.outdates(ctx, last.doubts, last.engineThrough)
 	}
 	if err != nil {
-		last.history = nil
 		return nil, err
 	}
-	last.doubts, last.history, last.historyThrough, last.engineThrough = found, history.memos, history.through, max(last.engineThrough, c.through)
+	if !isOutdated {
+		last.engineThrough = max(last.engineThrough, c.through)
+		return last.byInstrument, nil
+	}
+	found, err := findDoubts(lasting, history, c, times)
+	if err != nil {
+		return nil, err
+	}
+	last.doubts, last.history, last.historyThrough, last.engineThrough = found, history.memos, history.through, c.through
 	return found.byInstrument, nil
 }
 

@@ -31,10 +31,12 @@ func (s *serving) serveLookups(e *query.Engine, rules *access.Rules, log *slog.L
 		return nil, err
 	}
 	lakes, server := finder.New(lakesOf(e)), grpc.NewServer(append(options, grpc.WaitForHandlers(true))...)
-	lakepb.RegisterLakeServer(server, lakeService{lakes, e})
+	running, end := context.WithCancel(context.Background())
+	lakepb.RegisterLakeServer(server, lakeService{lakes, e, running})
 	log.Info("answering lookups", "flag", "--lookup-listen", "address", l.Addr().String())
 	go func() { failed <- server.Serve(l) }()
 	return func() {
+		end()
 		server.Stop()
 		lakes.Close()
 	}, nil
@@ -43,12 +45,13 @@ func (s *serving) serveLookups(e *query.Engine, rules *access.Rules, log *slog.L
 // lakeService adds the call that needs several clusters.
 type lakeService struct {
 	*finder.Server
-	engine *query.Engine
+	engine  *query.Engine
+	running context.Context // ends with the server
 }
 
 // Doubts serves lakepb.LakeServer.
 func (s lakeService) Doubts(ctx context.Context, req *lakepb.DoubtsRequest) (*lakepb.DoubtsResponse, error) {
-	doubts, err := s.engine.Doubts(ctx, req.Engines, req.Instruments)
+	doubts, err := s.engine.Doubts(ctx, s.running, req.Engines, req.Instruments)
 	if err != nil {
 		return nil, status.Error(codes.Unavailable, err.Error())
 	}
