@@ -277,8 +277,13 @@ func (l *looking) addEvents(ctx context.Context) error {
 
 // addImportedTrades adds a market's trades by their times, because files are imported in any order.
 func (l *looking) addImportedTrades(ctx context.Context) error {
+	through, err := l.shownInShards(ctx)
+	if isEmpty := through == 0 && !l.hasEnded(); err != nil || isEmpty {
+		l.next = 0
+		return err
+	}
 	query := l.query()
-	h, err := l.findInLake(ctx, &lakeSearch{query: query, byTime: true})
+	h, err := l.findInLake(ctx, &lakeSearch{query: query, through: through, byTime: true})
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,6 @@ import (
 	"math/big"
 	"slices"
 	"sync"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc/codes"
@@ -88,6 +87,18 @@ func (l *looking) findOpenImport(ctx context.Context) (uint64, error) {
 		return 0, nil
 	}
 	return runs.OpenAfter + 1, nil
+}
+
+// shownInShards returns the shards' last record, or the one before an import that has not ended; 0 without shards.
+func (l *looking) shownInShards(ctx context.Context) (_ uint64, err error) {
+	if l.hasEnded() {
+		return 0, nil
+	}
+	if _, err := l.findInShards(ctx, &storagepb.FindQuery{Sought: finding.Trades, Id: 1, Before: 1, Limit: 1}); err != nil || l.answer.End == 0 {
+		return 0, err
+	}
+	l.hiddenFrom, err = l.findOpenImport(ctx)
+	return cmp.Or(l.hiddenFrom, l.answer.End+1) - 1, err
 }
 
 // shownInLake returns the lake's last record, or the one before an import that has not ended there.
@@ -225,7 +236,7 @@ func markTradesOf(ctx context.Context, history, engine searchable, q *Question, 
 			}
 			own, err := copyByID(ctx, history, engine, e)
 			if err == nil && own == nil {
-				own, err = copyBySecond(ctx, history, engine, e)
+				own, err = copyBySlot(ctx, history, engine, e)
 			}
 			if own != nil {
 				entries[i].isLeftOut, entries[i].found.Bust = q.isAnsweredBy(own, entries[i].found), own.Bust
@@ -268,11 +279,11 @@ func copyByID(ctx context.Context, history, engine searchable, imported *feedpb.
 	return found[0], nil
 }
 
-// copyBySecond returns the engine's trade that an imported one is paired with if either lacks an id, or nil; see imports.SecondOf.
-func copyBySecond(ctx context.Context, history, engine searchable, imported *feedpb.Event) (*feedpb.Found, error) {
-	trade, second := imported.GetTrade(), imports.SecondOf(imported.Time)
+// copyBySlot returns the engine's trade that an imported one is paired with if either lacks an id, or nil; see imports.SlotOf.
+func copyBySlot(ctx context.Context, history, engine searchable, imported *feedpb.Event) (*feedpb.Found, error) {
+	trade, slot := imported.GetTrade(), imports.SlotOf(imported.Time)
 	equalIn := func(cluster searchable) ([]*feedpb.Found, error) {
-		q := &Question{Lookup: Trades, Instrument: imported.Instrument, Since: second, Until: second + int64(time.Second), Limit: pageEventsMax}
+		q := &Question{Lookup: Trades, Instrument: imported.Instrument, Since: slot.Start, Until: slot.Start + slot.Length.Nanoseconds(), Limit: pageEventsMax}
 		return findTrades(ctx, cluster, q, math.MaxInt, func(other *feedpb.Trade) bool { return hasAmounts(other, trade) })
 	}
 	own, err := equalIn(engine)
@@ -285,6 +296,7 @@ func copyBySecond(ctx context.Context, history, engine searchable, imported *fee
 		return nil, err
 	}
 	equal, err := equalIn(history)
+	equal = slices.DeleteFunc(equal, func(f *feedpb.Found) bool { return imports.SlotOf(f.Event.Time) != slot })
 	nth := slices.IndexFunc(equal, func(f *feedpb.Found) bool { return f.Event.GlobalSeq == imported.GlobalSeq })
 	nth -= max(len(equal)-len(own), 0)
 	if nth < 0 || !lacksID(own[nth]) {

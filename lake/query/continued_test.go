@@ -252,3 +252,20 @@ func TestATradeOfOurExchangeCountsOnceBesideItsCopy(t *testing.T) {
 	both, _ := commonView(t, history.entry, own)
 	replies{"select cluster, quantity::int from trades order by 1": "history 3; own 2"}.check(t, "our exchange", both)
 }
+
+func TestAFinerTimeTellsEqualTradesOfOneSecondApart(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	history, spot := movedVenue(t)
+	second := history.now
+	for _, after := range []time.Duration{100 * time.Millisecond, 600 * time.Millisecond} {
+		history.now = second + after.Nanoseconds()
+		history.send(sharedTrade + "0")
+	}
+	for id, after := range []time.Duration{600400 * time.Microsecond, 900 * time.Millisecond} {
+		spot.now = second + after.Nanoseconds()
+		spot.send(fmt.Sprint(sharedTrade, id+1))
+	}
+	both, _ := commonView(t, history.entry, spot.entry)
+	replies{"select cluster, millisecond(time) from trades order by time": "history 100; spot 600; spot 900"}.check(t, "without ids", both)
+}

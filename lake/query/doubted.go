@@ -7,9 +7,10 @@ package query
 //   - Interleaved: in the venue's own market, an imported trade follows an engine's trade that lies within the time of the same file.
 //   - Contradicted: in such a market, the engine has a trade with the same id and time, but other amounts.
 //   - Resent: the engine begins a market with copies of imported trades: all its openers, or those up to history's last. A copy has the
-//     same amounts and no other accounts or orders. It has the same id or orders, or else is near, and its id does not continue history's.
+//     same price and no other accounts or orders. It has the same id or orders, and about the same quantity. Or it is near, has the
+//     same quantity, and its id does not continue history's.
 //     This rule also holds in a market with imports.Unclaimed, from beyondChance copies on.
-//   - Shifted: beyondChance openers each have the amounts of only one imported trade, and all are equally far from it in time.
+//   - Shifted: beyondChance openers each have the amounts of only one imported trade, and all are equally far from it in time. History's last counts twice.
 
 import (
 	"context"
@@ -36,9 +37,9 @@ type Doubt struct {
 func (d *Doubt) Error() string {
 	at := func(micros int64) string { return time.UnixMicro(micros).UTC().Format(time.RFC3339Nano) }
 	return fmt.Sprintf("the imported trades of %s from %s to %s may count twice: the engine's cluster %s seems to have them with other ids, times, amounts or names, "+
-		"from its trade of %s at %s on. To see both, query stored.trades. `countinghouse import --list` shows the number of the import. "+
-		"Export its file as the engine has these trades, or without them, and import that with --undo NUMBER --own-venue. Add --merge only if they are further trades of your venue. "+
-		"If they are another venue's, give --undo NUMBER alone, and then import the file with --engine history-NAME",
+		"from its trade of %s at %s on. To see both, query stored.trades. With --list, import shows the numbers of the imports that have these times. "+
+		"Export their files as the engine has these trades, or without them, and import those with --undo NUMBERS --own-venue. Add --merge only if they are further trades of your venue. "+
+		"If they are another venue's, give --undo NUMBERS alone, and then import the files with --engine history-NAME",
 		d.Instrument, at(d.First), at(d.Last), d.engine, d.suspectInstrument, at(d.suspectTime))
 }
 

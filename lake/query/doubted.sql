@@ -20,7 +20,8 @@ sent AS NOT MATERIALIZED (
   SELECT *, epoch_us(time) AS micros, global_seq NOT IN (SELECT sent_seq FROM paired) AS is_alone FROM (FROM {{.Sent}} WHERE time < {{.Before}} {{template "lacking" .}})
 ),
 watched AS MATERIALIZED (
-  SELECT instrument, instrument IN (FROM own) AS is_own, max(micros) AS last_micros, arg_max(trade_id, internal_time_and_seq(time, global_seq)) AS last_id, arg_max(marks, internal_time_and_seq(time, global_seq)) AS last_marks
+  SELECT instrument, instrument IN (FROM own) AS is_own, max(micros) AS last_micros, arg_max(trade_id, internal_time_and_seq(time, global_seq)) AS last_id, arg_max(marks, internal_time_and_seq(time, global_seq)) AS last_marks,
+         least(2 * {{.Openers}} * greatest((max(trade_id) - min(trade_id)) / count(*), 1), {{.IDGapMax}}) AS id_gap
   FROM imported GROUP BY instrument HAVING instrument IN (FROM own) OR last_marks & {{.Unclaimed}} <> 0
 ),
 
@@ -55,28 +56,28 @@ openers AS MATERIALIZED (
 -- The markets that only one of the two has count as one. A comparison of accounts or orders is null if they have no form in common.
 alike AS (
   SELECT h.instrument, h.micros, is_own, last_micros, nth, all_openers, {'instrument': e.instrument, 'micros': e.micros} AS suspect,
-         h.trade_id IN (nullif(e.trade_id, 0), e.label_id) AS has_its_id, abs(h.micros - e.micros) < {{.ClockSlack}} AS is_near,
-         last_id <> 0 AND CAST(e.trade_id AS HUGEINT) - last_id BETWEEN 1 AND {{.IDGapMax}} AS continues_ids, 'none' IN (h.taker_side, e.taker_side) AS lacks_roles
+         h.trade_id IN (nullif(e.trade_id, 0), e.label_id) AS has_its_id, abs(h.micros - e.micros) < {{.ClockSlack}} AS is_near, h.quantity = e.quantity AS has_its_quantity,
+         last_id <> 0 AND CAST(e.trade_id AS HUGEINT) - last_id BETWEEN 1 AND id_gap AS continues_ids, 'none' IN (h.taker_side, e.taker_side) AS lacks_roles
 {{- range $kind := .Kinds}}{{range $h := $.Roles}}{{range $e := $.Roles}},
          coalesce(h.{{$h}}_{{$kind}}_number = e.{{$e}}_{{$kind}}_number, h.{{$h}}_{{$kind}}_name = e.{{$e}}_{{$kind}}_name) AS {{$h}}_{{$e}}_{{$kind}}
 {{- end}}{{end}}{{end}}
   FROM (
     SELECT *, if(is_own AND last_marks & {{.NotRenamed}} = 0 AND instrument NOT IN (SELECT instrument FROM openers), '', instrument) AS market{{template "forms" .}}
-    FROM imported SEMI JOIN (FROM openers WHERE is_alone) USING (price, quantity) JOIN watched USING (instrument) WHERE is_alone AND last_marks & {{.Further}} = 0
+    FROM imported SEMI JOIN (FROM openers WHERE is_alone) USING (price) JOIN watched USING (instrument) WHERE is_alone AND last_marks & {{.Further}} = 0
   ) h JOIN (
     SELECT *, unnest([instrument, if(instrument IN (FROM own), NULL, '')]) AS market FROM openers WHERE is_alone
-  ) e ON h.market = e.market AND h.price = e.price AND h.quantity = e.quantity
+  ) e ON h.market = e.market AND h.price = e.price AND abs(h.quantity::DOUBLE - e.quantity::DOUBLE) <= e.quantity::DOUBLE / 10 -- a file may round
 ),
 -- A row for each opener. An imported trade that fits it has no other accounts or orders.
 fitted AS MATERIALIZED (
   SELECT instrument, is_own, last_micros, all_openers, nth, suspect, min(micros) FILTER (is_copy) AS copy_micros, bool_or(is_copy AND micros = last_micros) AS has_last_copy,
-         if(count(*) = 1 AND NOT bool_or(continues_ids), min(micros), NULL) AS only_micros
+         if(count(*) FILTER (has_its_quantity) = 1 AND NOT bool_or(continues_ids), min(micros) FILTER (has_its_quantity), NULL) AS only_micros
   FROM (
     SELECT *, (maker_maker_account AND taker_taker_account AND maker_maker_order AND taker_taker_order) IS NOT FALSE AS fits_straight,
               (maker_taker_account AND taker_maker_account AND maker_taker_order AND taker_maker_order) IS NOT FALSE AS fits_crossed,
               lacks_roles OR maker_taker_account OR taker_maker_account OR maker_taker_order OR taker_maker_order AS may_be_crossed,
               taker_taker_order OR maker_taker_order AND taker_maker_order AS has_its_orders,
-              has_its_id OR has_its_orders OR is_near AND NOT continues_ids AS is_copy
+              has_its_id OR has_its_orders OR has_its_quantity AND is_near AND NOT continues_ids AS is_copy
     FROM alike
   ) WHERE fits_straight OR may_be_crossed AND fits_crossed GROUP BY instrument, is_own, last_micros, all_openers, nth, suspect
 ),
@@ -90,8 +91,10 @@ resent AS (
 ),
 shifted AS (
   SELECT instrument, only_micros, last_micros, suspect FROM fitted WHERE is_own AND only_micros IS NOT NULL
-  QUALIFY count(*) OVER (PARTITION BY instrument, suspect.instrument ORDER BY only_micros - suspect.micros RANGE BETWEEN {{.Rounding}} PRECEDING AND {{.Rounding}} FOLLOWING) >= {{.BeyondChance}}
+  WINDOW equally_far AS (PARTITION BY instrument, suspect.instrument ORDER BY only_micros - suspect.micros RANGE BETWEEN {{.Rounding}} PRECEDING AND {{.Rounding}} FOLLOWING)
+  QUALIFY count(*) OVER equally_far + CAST(bool_or(only_micros = last_micros) OVER equally_far AS INTEGER) >= {{.BeyondChance}}
 )
-SELECT instrument, false, min(since), max(until), min(suspect).instrument, min(suspect).micros
+-- The rules may miss the copies nearest to those that they find.
+SELECT instrument, false, min(since) - {{.ClockSlack}}, max(until) + {{.ClockSlack}}, min(suspect).instrument, min(suspect).micros
 FROM watched LEFT JOIN (FROM interleaved UNION ALL FROM contradicted UNION ALL FROM resent UNION ALL FROM shifted) USING (instrument) GROUP BY instrument
 UNION ALL SELECT instrument, true, NULL, NULL, NULL, NULL FROM openers WHERE nth = {{.Openers}}

@@ -22,7 +22,7 @@ const (
 	openers = 8
 	// beyondChance is how many of them must look like imported trades if only their amounts and times show that.
 	beyondChance = 3
-	// idGapMax is how far above history's last id the engine's may lie, and continue it. Markets may share one series.
+	// idGapMax bounds how far above history's last id the engine's may lie, and continue it. Markets may share one series.
 	idGapMax = 1000
 )
 
@@ -40,7 +40,7 @@ func cutoverOf(history, engine *cut) (cutover, bool) {
 	first, lastSent := engine.tradeTimes()
 	span := cutoverSpan.Microseconds()
 	m := cutover{min(first, last) - span, last + imports.ClockSlack.Microseconds(), max(first, last) + span}
-	return m, history.mayContinue() && firstImported <= last && first <= lastSent
+	return m, firstImported <= last && first <= lastSent
 }
 
 // doubts is what a search has found.
@@ -161,10 +161,14 @@ func findDoubts(ctx context.Context, history, engine *cut, times cutover) (doubt
 func doubtSearch(history, engine *cut, times cutover) *definition {
 	d := new(definition)
 	near, _ := overlapOf(history, engine)
+	own := "SELECT '' AS instrument WHERE false"
+	if history.mayContinue() {
+		own = d.ownMarkets(history)
+	}
 	var text strings.Builder
 	_ = doubtedQuery.Execute(&text, map[string]any{ // writing to a Builder does not fail
 		"Imported": history.of.prefix + comparedMacro + "()", "Sent": engine.of.prefix + comparedMacro + "()",
-		"Own": d.ownMarkets(history), "Pairs": d.pairs(near, "h.instrument, h.global_seq AS imported_seq, e.global_seq AS sent_seq", 1),
+		"Own": own, "Pairs": d.pairs(near, "h.instrument, h.global_seq AS imported_seq, e.global_seq AS sent_seq", 1),
 		"After": moment(times.after), "Before": moment(times.before), "NearAfter": near.after, "NearBefore": near.before,
 		"MarksPattern": quote(imports.MarksPattern), "AtFirst": imports.AtFirst, "AtLast": imports.AtLast,
 		"Further": imports.Further, "Unclaimed": imports.Unclaimed, "NotRenamed": imports.NotRenamed,

@@ -74,26 +74,39 @@ func (c *cut) lenderAmong(cuts []*cut) (overlap, bool) {
 // Up to alikeMax equal trades without ids are paired in every way, and more by their order.
 func (d *definition) pairs(o overlap, selected string, alikeMax int) string {
 	const tradeIDs = 0 // in shownIDs
-	second, counts, isOwn := "NULL", "0 AS nth, 0 AS equals", "false"
+	const second, millisecond = "epoch_us(time) // 1000000 * 1000", "epoch_us(time) // 1000"
+	var imported, sent []string // the starts of slots, in milliseconds
 	if o.history.ids.lacksID.has(tradeIDs) || o.engine.ids.lacksID.has(tradeIDs) {
-		second = "epoch_us(time) // 1000000"
-		counts = fmt.Sprintf("row_number() OVER (PARTITION BY %s ORDER BY global_seq) AS nth, count(*) OVER (PARTITION BY %[1]s) AS equals", "instrument, price, quantity, "+second)
+		imported, sent = []string{millisecond}, []string{second, "nullif(" + millisecond + ", " + second + ")"}
 	}
+	isOwn := "false"
 	if o.history.mayContinue() {
 		isOwn = "h.instrument IN (" + d.ownMarkets(o.history) + ")"
 	}
-	keyed := func(c *cut, times, ids string) string {
-		macro := c.of.prefix + comparedMacro
-		d.uses = append(d.uses, macro)
-		return fmt.Sprintf("(SELECT *, unnest([%s, %s]) AS known_by, unnest([true]) AS is_by_second FROM (SELECT *, %s FROM %s() WHERE %s))", second, ids, counts, macro, times)
-	}
-	h, e := keyed(o.history, "time > "+o.after, "nullif(trade_id, 0)"), keyed(o.engine, "time < "+o.before, "trade_id, label_id") // a file may have either id
+	h := d.keyed(o.history, "time > "+o.after, imported, "nullif(trade_id, 0)")
+	e := d.keyed(o.engine, "time < "+o.before, sent, "trade_id", "label_id") // a file may have either id
 	return fmt.Sprintf(`SELECT %s
-		FROM %s h JOIN %s e ON h.instrument = e.instrument AND h.price = e.price AND h.known_by = e.known_by AND h.is_by_second IS NOT DISTINCT FROM e.is_by_second
-		AND CASE WHEN h.is_by_second THEN h.quantity = e.quantity AND (h.trade_id = 0 OR e.trade_id = 0)
+		FROM %s h JOIN %s e ON h.instrument = e.instrument AND h.price = e.price AND h.known_by = e.known_by AND h.is_by_slot IS NOT DISTINCT FROM e.is_by_slot
+		AND CASE WHEN h.is_by_slot THEN h.quantity = e.quantity AND (h.trade_id = 0 OR e.trade_id = 0)
 		AND (h.nth - greatest(h.equals - e.equals, 0) = e.nth OR greatest(h.equals, e.equals) <= %d)
 		ELSE coalesce(h.quantity = e.quantity, true) AND abs(epoch_us(h.time) - epoch_us(e.time)) < %d END
-		WHERE h.is_by_second IS NULL AND concat(h.taker_side, e.taker_side) NOT IN ('buysell', 'sellbuy') OR %s`, selected, h, e, alikeMax, imports.ClockSlack.Microseconds(), isOwn)
+		WHERE h.is_by_slot IS NULL AND concat(h.taker_side, e.taker_side) NOT IN ('buysell', 'sellbuy') OR %s`, selected, h, e, alikeMax, imports.ClockSlack.Microseconds(), isOwn)
+}
+
+// keyed returns a row for each slot and each id of a cut's trades. nth is a trade's place among the equals of that slot.
+func (d *definition) keyed(c *cut, times string, slots []string, ids ...string) string {
+	macro := c.of.prefix + comparedMacro
+	d.uses = append(d.uses, macro)
+	var areSlots, places, counts []string
+	for _, slot := range slots {
+		same := "PARTITION BY instrument, price, quantity, " + slot
+		areSlots = append(areSlots, "true")
+		places = append(places, "row_number() OVER ("+same+" ORDER BY global_seq)")
+		counts = append(counts, "count(*) OVER ("+same+")")
+	}
+	listOf := func(values []string) string { return "[" + strings.Join(values, ", ") + "]" }
+	return fmt.Sprintf(`(SELECT * EXCLUDE (places, counts), unnest(%s) AS known_by, unnest(%s::BOOLEAN[]) AS is_by_slot, unnest(places) AS nth, unnest(counts) AS equals
+		FROM (SELECT *, %s::BIGINT[] AS places, %s::BIGINT[] AS counts FROM %s() WHERE %s))`, listOf(slices.Concat(slots, ids)), listOf(areSlots), listOf(places), listOf(counts), macro, times)
 }
 
 // repeated defines repeatedMacro.
@@ -108,7 +121,7 @@ func (c *cut) repeated(cuts []*cut) *definition {
 	return d
 }
 
-// alikeByAccountsMax is how many equal trades of one second their accounts tell apart.
+// alikeByAccountsMax is how many equal trades of one slot their accounts tell apart.
 const alikeByAccountsMax = 100
 
 // copies defines copiesMacro.

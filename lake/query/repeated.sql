@@ -19,7 +19,7 @@ CREATE OR REPLACE TEMP MACRO internal_account_text(id) AS
 
 -- The imported copies, in the roles of the engine's. The accounts say whether the roles are flipped. Where they do not, a trade
 -- without a taker has its buyer as the maker. A side for which the engine has another account lends nothing. Package feed has the same rules.
--- Of equal trades without ids, those whose accounts and sides fit are paired in their order; see imports.SecondOf.
+-- Of equal trades without ids, those whose accounts and sides fit are paired in their order; see imports.SlotOf.
 CREATE OR REPLACE TEMP MACRO internal_lent() AS TABLE
 SELECT DISTINCT ON (engine_seq) engine_seq, fields, CASE WHEN NOT is_flipped THEN taker_side WHEN taker_side = 'buy' THEN 'sell' WHEN taker_side IS NOT NULL THEN 'buy' END AS taker_side
 {{- range $own := .Roles}}{{$other := $.OtherRole $own}}{{range $column := $.LentColumns}},
@@ -37,10 +37,10 @@ FROM (
       FROM internal_copies()
     )
   )
-) WHERE is_by_second IS NULL OR NOT (is_other_maker OR is_other_taker OR has_other_buyer)
-WINDOW h AS (PARTITION BY engine_seq, is_by_second), e AS (PARTITION BY global_seq, is_by_second)
-QUALIFY is_by_second IS NULL OR row_number() OVER (h ORDER BY global_seq) - greatest(count(*) OVER h - count(*) OVER e, 0) = row_number() OVER (e ORDER BY engine_seq)
-ORDER BY engine_seq, is_by_second NULLS FIRST, global_seq;
+) WHERE is_by_slot IS NULL OR NOT (is_other_maker OR is_other_taker OR has_other_buyer)
+WINDOW h AS (PARTITION BY engine_seq, is_by_slot), e AS (PARTITION BY global_seq, is_by_slot)
+QUALIFY is_by_slot IS NULL OR row_number() OVER (h ORDER BY global_seq) - greatest(count(*) OVER h - count(*) OVER e, 0) = row_number() OVER (e ORDER BY engine_seq)
+ORDER BY engine_seq, is_by_slot NULLS FIRST, global_seq;
 {{- end}}
 
 {{- /* The engine's stored trades, with what only their imported copies state. Later ones stay outside the join, so that a condition on an account skips their files. */}}

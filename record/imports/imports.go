@@ -27,9 +27,24 @@ func OwnVenue() map[string]string { return map[string]string{"venue": "own"} }
 // OtherVenue returns the fields of a market that is no longer the venue's own.
 func OtherVenue() map[string]string { return map[string]string{"venue": "other"} }
 
-// SecondOf returns the start of a time's second. Where one of two trades lacks an id, they are the same if they have the same
-// instrument, second and amounts, and the market has OwnVenue. Several such trades are paired in their order. If history has
-// more, its first ones are left over, because it begins before the engine.
+// Slot is the span of time that an imported trade's time stands for. Where one of two trades lacks an id, they are the same if they have
+// the same instrument and amounts, the engine's lies in that slot, and the market has OwnVenue. Several such trades are paired in their
+// order. If history has more, its first ones are left over, because it begins before the engine.
+type Slot struct {
+	Start  int64
+	Length time.Duration
+}
+
+// SlotOf returns a time's millisecond, or its second if that begins with it.
+func SlotOf(nanoseconds int64) Slot {
+	start := nanoseconds - nanoseconds%int64(time.Millisecond)
+	if start == SecondOf(start) {
+		return Slot{start, time.Second}
+	}
+	return Slot{start, time.Millisecond}
+}
+
+// SecondOf returns the start of a time's second.
 func SecondOf(nanoseconds int64) int64 { return nanoseconds - nanoseconds%int64(time.Second) }
 
 // LedgerAccount is the number under which the records have Ledger.

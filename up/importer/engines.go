@@ -43,7 +43,7 @@ type liveMarket struct {
 	base, quote string
 	lot         decimal.Decimal
 	trades      []*liveTrade
-	byDigest    map[uint64][]*liveTrade // by the repeatDigest of each id, and by the secondDigest
+	byDigest    map[uint64][]*liveTrade // by the repeatDigest of each id, and by each slotDigest
 
 	sharers    map[uint64]bool // the digests of the files that have one of its trades by id, in the same second
 	isDoubtful bool            // a new copy of one of its trades may contradict it
@@ -99,9 +99,9 @@ func (t *liveTrade) differsFrom(r row, isOther func(account, string) bool) bool 
 	return failsStraight || r.Side != 0 && r.Side != t.side
 }
 
-// secondDigest stands for a trade without an id.
-func secondDigest(t tradefile.Trade) uint64 {
-	t.Time = imports.SecondOf(t.Time)
+// slotDigest stands for a trade without an id that is imported with a time.
+func slotDigest(t tradefile.Trade, at int64) uint64 {
+	t.Time = imports.SlotOf(at).Start
 	return digestOf(t)
 }
 
@@ -196,7 +196,7 @@ func (l *liveMarket) add(t tradefile.Trade, label string, accountTexts, accounts
 	}
 	own.maker, own.taker = kept(0), kept(1)
 	l.trades = append(l.trades, own)
-	for _, digest := range slices.Compact([]uint64{secondDigest(t), repeatDigest(t), repeatDigest(labelled)}) {
+	for _, digest := range slices.Compact([]uint64{slotDigest(t, t.Time), slotDigest(t, imports.SecondOf(t.Time)), repeatDigest(t), repeatDigest(labelled)}) {
 		l.byDigest[digest] = append(l.byDigest[digest], own)
 	}
 }
@@ -208,7 +208,7 @@ func (l *liveMarket) compare(r row) {
 	}
 	var isKnown, agrees bool
 	var away time.Duration
-	for _, t := range l.byDigest[secondDigest(r.Trade)] {
+	for _, t := range l.byDigest[slotDigest(r.Trade, r.Time)] {
 		if r.ID == "" || !t.hasID {
 			t.isInFiles, isKnown, agrees = true, true, agrees || !t.contradicts(r)
 		}

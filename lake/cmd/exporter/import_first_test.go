@@ -13,7 +13,7 @@ import (
 )
 
 // move is a market whose history is imported before its engine sends. The trade n has the id and the quantity n, and comes 10 n
-// seconds after noon. The price and the account are the market's own.
+// seconds after noon, and half a second later in the engine. The price and the account are the market's own.
 type move struct {
 	name        string
 	files, sent string        // the trades of each file and of the engine, a digit for each
@@ -44,12 +44,15 @@ var moves = []move{
 	{name: "east", id: "#", clock: 8 * time.Hour, want: doubted},
 	{name: "west", id: "#", clock: -5 * time.Hour, want: doubted},
 	{name: "west-without-ids", clock: -5 * time.Hour, want: doubted},
+	{name: "two-west-without-ids", files: "1234", clock: -time.Hour, want: doubted},
+	{name: "later-and-rounded", id: "#", clock: -time.Hour, edit: [2]string{"Z,3,", "Z,3.1,"}, files: "123", want: doubted},
 	{name: "days-later", id: "#", clock: -50 * time.Hour, want: doubted},
 	{name: "west-with-orders", clock: -5 * time.Hour, hasOrders: true, want: doubted},
 	{name: "two-with-other-ids-and-times", id: "T-#", files: "1234", clock: -15 * time.Second, want: doubted},
 	{name: "round-lots", id: "#", files: "12", isRound: true, want: "6"},
 	{name: "round-lots-without-ids", isRound: true, want: "6"},
 	{name: "round-lots-with-orders", files: "12", isRound: true, hasOrders: true, want: "6"},
+	{name: "round-lots-in-one-second", files: "12", clock: 10100 * time.Millisecond, isRound: true, hasOrders: true, want: "6"},
 	{name: "renamed", id: "#", edit: [2]string{"renamed", "old-name"}, want: doubted},
 	{name: "unclaimed", isUnclaimed: true, want: doubted},
 	{name: "unclaimed-with-ids", id: "#", isUnclaimed: true, want: "6"},
@@ -64,7 +67,7 @@ func (m move) quantityOf(digit rune) rune {
 }
 
 func timeOfTrade(digit rune, clock time.Duration) string {
-	return time.Date(2025, 1, 2, 12, 0, 10*int(digit-'0'), 0, time.UTC).Add(clock).Format(time.RFC3339)
+	return time.Date(2025, 1, 2, 12, 0, 10*int(digit-'0'), 0, time.UTC).Add(clock).Format(time.RFC3339Nano)
 }
 
 // saveMoves returns the venue's two files, and the unclaimed one.
@@ -99,7 +102,7 @@ func (r importRig) sendMoves(server string) {
 		for _, n := range cmp.Or(m.sent, "3456") {
 			transactions = append(transactions, fmt.Sprintf(`{"sequence": %d, "time": %q, "events": [{"instrument": %q,
 				"trade": {"tradeId": %c, "takerOrderId": %[4]c, "quantity": "%c", "price": "%d", "makerAccount": %[6]d}}]}`,
-				len(transactions)+1, timeOfTrade(n, 0), m.name, n, m.quantityOf(n), 100+i))
+				len(transactions)+1, timeOfTrade(n, 500*time.Millisecond), m.name, n, m.quantityOf(n), 100+i))
 		}
 	}
 	answer, err := http.Post("http://"+server+"/v1/publish", "application/json", strings.NewReader(`{"durable": true, "transactions": [`+strings.Join(transactions, ",")+"]}"))
@@ -155,7 +158,7 @@ func (r importRig) beforeTheEngine() {
 		expect(m.name+" in SQL", sql.counted(fmt.Sprint("select count(*) from trades where price = ", 100+i)), m.want)
 	}
 	expect("the newest page", r.found(up.HTTP, "trades?instrument=other-ids&limit=1"), "1")
-	expect("earlier trades", sql.counted("select count(*) from trades where instrument = 'other-ids' and time < '2025-01-02 12:00:25Z'"), "2")
+	expect("the first copy", sql.counted("select count(*) from trades where instrument = 'other-ids-and-times' and time < '2025-01-02 12:00:31Z' and quantity = 3"), doubted)
 	expect("bars", sql.counted("select sum(trades) from bars('1d') where instrument = 'other-ids'"), doubted)
 
 	load("--undo", "1,3", "--own-venue", "--merge", "--equal-rows", "distinct", files[0], files[2])

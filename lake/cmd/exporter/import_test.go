@@ -19,6 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/lab/testkit/wait"
 	"github.com/countinghouse/countinghouse/record/imports"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/clusters"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -210,6 +211,19 @@ func (r importRig) besideAnEngine() {
 	check(r.T, answer.Body.Close())
 	expectSum("7.00")
 	expectFound("trades?instrument=B", 2)
+
+	// Three in a row are no chance.
+	check(r.T, os.WriteFile(own, []byte("time (UTC),price,qty\n2025-01-02 17:01,1,1\n2025-01-02 17:02,2,1\n2025-01-02 17:03,3,1\n"), 0o600))
+	check(r.T, r.command("countinghouse", "import", "--dir", dir, "--instrument", "C", own).Run())
+	for n := 1; n <= 3; n++ {
+		answer, err = http.Post("http://"+up.HTTP+"/v1/publish", "application/json", strings.NewReader(fmt.Sprintf(`{"durable": true, "transactions": [
+			{"sequence": %d, "time": "2025-01-02T17:0%d:00Z", "events": [{"instrument": "C", "trade": {"tradeId": %[1]d, "price": "%[2]d", "quantity": "1"}}]}]}`, 7+n, n)))
+		check(r.T, err)
+		check(r.T, answer.Body.Close())
+	}
+	if got := r.found(up.HTTP, "trades?instrument=C"); !strings.Contains(got, doubted) {
+		r.Errorf("the copies of a file without a flag give %s", got)
+	}
 }
 
 // Both engines have the trade 7, each in a market of its own.
@@ -257,6 +271,23 @@ func (r importRig) ofOtherVenues() {
 	r.fails("The answer counts for all 2 files", "import", "--dir", dir, save(2), save(3))
 }
 
+// listsInCommonFeed takes a history with shards and three trades.
+func (r importRig) listsInCommonFeed(shards, lake string) {
+	dir := r.TempDir()
+	list, socket := filepath.Join(dir, "clusters.yaml"), "unix:"+filepath.Join(dir, "lake.sock")
+	check(r.T, clusters.Put(list, clusters.Cluster{Name: "history", Shards: shards, Lake: lake}))
+	sql := r.command("countinghouse-sql", "--clusters", list, "--pg-listen", anyPort, "--lookup-listen", socket)
+	check(r.T, sql.Start())
+	r.Cleanup(func() { sql.Wait() })
+	feed := r.serve("feed", "--clusters", list, "--lake-server", socket)
+	wait.Limit(time.Minute).NoError(r.T, "the market's trades are listed", func() error {
+		if got := r.found(feed.HTTP, "trades?instrument=BTC-GBP"); got != "3" {
+			return errors.New(got)
+		}
+		return nil
+	})
+}
+
 func (r importRig) afterTrimming() {
 	dir, lake := r.TempDir(), r.TempDir()
 	sidecar := r.serve("sidecar", "--dir", dir, "--engine", "history", "--backlog-bytes", "35MiB")
@@ -282,6 +313,7 @@ func (r importRig) afterTrimming() {
 		}
 		return false
 	})
+	r.listsInCommonFeed(sidecar.Shards, lake)
 	check(r.T, exporter.Process.Kill()) // so the last import must read both the lake and the feed
 	earlier := filepath.Join(r.TempDir(), "btc-gbp.csv")
 	check(r.T, os.WriteFile(earlier, []byte("time (UTC),price,quantity\n2016-05-25 12:00:00.000000001,320.5,0.1"), 0o600))
