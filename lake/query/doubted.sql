@@ -1,4 +1,4 @@
-{{- /* The rules of doubted.go. It gives a row for each market that is watched, and then for each in which the engine has all its openers.
+{{- /* The rules of doubted.go. It gives a row for each doubted market, and one without times for each in which the engine has all its openers.
 An engine can have far more trades in history's time than fit into memory, so they are only streamed. */ -}}
 {{- /* The number and the text of each account and order. Either may be null. */}}
 {{- define "forms"}}{{range .Roles}},
@@ -8,12 +8,16 @@ An engine can have far more trades in history's time than fit into memory, so th
 {{- /* The columns that the trades of our exchange lack. */}}
 {{- define "lacking"}}UNION ALL BY NAME SELECT NULL::BLOB AS data
 {{- range .Roles}}, '' AS {{.}}_id, '' AS {{.}}_account_text, 0::UTINYINT AS {{.}}_order_id, '' AS {{.}}_order_text{{end}} WHERE false
+{{- end}}
+{{- define "marks"}}if(data IS NULL, 0, coalesce(try_cast(regexp_extract(try(decode(data)), {{.MarksPattern}}, 1) AS INTEGER), 0)){{end}}
+{{- /* It has no row if history has only public dumps, or the imports of earlier releases. */}}
+{{- define "watches any"}}SELECT instrument FROM ({{.Own}}) UNION ALL
+SELECT instrument FROM (FROM {{.Imported}} WHERE time > {{.After}} {{template "lacking" .}}) WHERE data IS NOT NULL AND {{template "marks" .}} & {{.Unclaimed}} <> 0 LIMIT 1
 {{- end -}}
 WITH own AS MATERIALIZED ({{.Own}}),
 paired AS MATERIALIZED ({{.Pairs}}),
 imported AS NOT MATERIALIZED (
-  SELECT *, epoch_us(time) AS micros, global_seq NOT IN (SELECT imported_seq FROM paired) AS is_alone,
-         if(data IS NULL, 0, coalesce(try_cast(regexp_extract(try(decode(data)), {{.MarksPattern}}, 1) AS INTEGER), 0)) AS marks
+  SELECT *, epoch_us(time) AS micros, global_seq NOT IN (SELECT imported_seq FROM paired) AS is_alone, {{template "marks" .}} AS marks
   FROM (FROM {{.Imported}} WHERE time > {{.After}} {{template "lacking" .}})
 ),
 sent AS NOT MATERIALIZED (
@@ -95,6 +99,6 @@ shifted AS (
   QUALIFY count(*) OVER equally_far + CAST(bool_or(only_micros = last_micros) OVER equally_far AS INTEGER) >= {{.BeyondChance}}
 )
 -- The rules may miss the copies nearest to those that they find.
-SELECT instrument, false, min(since) - {{.ClockSlack}}, max(until) + {{.ClockSlack}}, min(suspect).instrument, min(suspect).micros
-FROM watched LEFT JOIN (FROM interleaved UNION ALL FROM contradicted UNION ALL FROM resent UNION ALL FROM shifted) USING (instrument) GROUP BY instrument
-UNION ALL SELECT instrument, true, NULL, NULL, NULL, NULL FROM openers WHERE nth = {{.Openers}}
+SELECT instrument, min(since) - {{.ClockSlack}}, max(until) + {{.ClockSlack}}, min(suspect).instrument, min(suspect).micros
+FROM (FROM interleaved UNION ALL FROM contradicted UNION ALL FROM resent UNION ALL FROM shifted) GROUP BY instrument
+UNION ALL SELECT instrument, NULL, NULL, NULL, NULL FROM openers WHERE nth = {{.Openers}}

@@ -29,7 +29,7 @@ const (
 //go:embed doubted.sql
 var doubtedText string
 
-var doubtedQuery = template.Must(template.New("doubted").Parse(doubtedText))
+var doubtedQuery = template.Must(template.New("doubts").Parse(doubtedText))
 
 // cutover has times in microseconds. The imported trades after the first are compared with the engine's before the last.
 type cutover struct{ after, overlapEnd, before int64 }
@@ -129,36 +129,41 @@ func findDoubts(ctx context.Context, history, engine *cut, times cutover) (doubt
 	}
 	defer conn.disconnect()
 	conn.see(ctx, []*cut{history, engine})
-	search := doubtSearch(history, engine, times)
-	if err := conn.define(ctx, search.uses, conn.finder(conn.seen...)); err != nil {
+	err = conn.search(ctx, doubtSearch("watches any", history, engine, times), func([]Vector, int) { found.watchesAny = true })
+	if err != nil || !found.watchesAny {
 		return found, err
 	}
-	if conn.selects() {
-		end, err := conn.beginPlanned(ctx, search.text)
-		if err != nil {
-			return found, err
-		}
-		defer end()
-	}
-	err = conn.forRows(ctx, search.text, func(columns []Vector, row int) {
+	err = conn.search(ctx, doubtSearch("doubts", history, engine, times), func(columns []Vector, row int) {
 		instrument := string(columns[0].Bytes(row))
-		if hasOpened := At[bool](&columns[1], row); hasOpened {
+		if columns[1].Null(row) {
 			found.hasOpened[instrument] = true
 			return
 		}
-		found.watchesAny = true
-		if !columns[2].Null(row) {
-			found.byInstrument[instrument] = &Doubt{
-				Instrument: instrument, First: At[int64](&columns[2], row), Last: At[int64](&columns[3], row),
-				engine: engine.of.entry.Name, suspectInstrument: string(columns[4].Bytes(row)), suspectTime: At[int64](&columns[5], row),
-			}
+		found.byInstrument[instrument] = &Doubt{
+			Instrument: instrument, First: At[int64](&columns[1], row), Last: At[int64](&columns[2], row),
+			engine: engine.of.entry.Name, suspectInstrument: string(columns[3].Bytes(row)), suspectTime: At[int64](&columns[4], row),
 		}
 	})
 	return found, err
 }
 
-// doubtSearch returns the query of doubted.sql.
-func doubtSearch(history, engine *cut, times cutover) *definition {
+// search runs one of the engine's own queries over the cuts that the connection sees.
+func (c *Conn) search(ctx context.Context, query *definition, yield func(columns []Vector, row int)) error {
+	if err := c.define(ctx, query.uses, c.finder(c.seen...)); err != nil {
+		return err
+	}
+	if c.selects() {
+		end, err := c.beginPlanned(ctx, query.text)
+		if err != nil {
+			return err
+		}
+		defer end()
+	}
+	return c.forRows(ctx, query.text, yield)
+}
+
+// doubtSearch returns a query of doubted.sql.
+func doubtSearch(name string, history, engine *cut, times cutover) *definition {
 	d := new(definition)
 	near, _ := overlapOf(history, engine)
 	own := "SELECT '' AS instrument WHERE false"
@@ -166,7 +171,7 @@ func doubtSearch(history, engine *cut, times cutover) *definition {
 		own = d.ownMarkets(history)
 	}
 	var text strings.Builder
-	_ = doubtedQuery.Execute(&text, map[string]any{ // writing to a Builder does not fail
+	_ = doubtedQuery.ExecuteTemplate(&text, name, map[string]any{ // writing to a Builder does not fail
 		"Imported": history.of.prefix + comparedMacro + "()", "Sent": engine.of.prefix + comparedMacro + "()",
 		"Own": own, "Pairs": d.pairs(near, "h.instrument, h.global_seq AS imported_seq, e.global_seq AS sent_seq", 1),
 		"After": moment(times.after), "Before": moment(times.before), "NearAfter": near.after, "NearBefore": near.before,
