@@ -46,7 +46,7 @@ func cutoverOf(history, engine *cut) (cutover, bool) {
 // doubts is what a search has found.
 type doubts struct {
 	cutover
-	byInstrument map[string]*Doubt
+	byInstrument map[string]*doubtError
 	watchesAny   bool            // history has a market that can be doubted
 	hasOpened    map[string]bool // the markets in which the engine has all its openers
 }
@@ -61,7 +61,7 @@ type lastDoubts struct {
 }
 
 // doubtsOf compares an engine with history. It returns the doubts by their instruments. A search that has begun goes on until lasting ends.
-func (c *cut) doubtsOf(ctx, lasting context.Context, history *cut) (map[string]*Doubt, error) {
+func (c *cut) doubtsOf(ctx, lasting context.Context, history *cut) (map[string]*doubtError, error) {
 	times, mayDoubt := cutoverOf(history, c)
 	if !mayDoubt {
 		return nil, nil
@@ -122,7 +122,7 @@ func (c *cut) outdates(ctx context.Context, found doubts, after uint64) (matters
 
 // findDoubts runs on a connection of its own, while a statement waits.
 func findDoubts(ctx context.Context, history, engine *cut, times cutover) (doubts, error) {
-	found := doubts{cutover: times, byInstrument: make(map[string]*Doubt), hasOpened: make(map[string]bool)}
+	found := doubts{cutover: times, byInstrument: make(map[string]*doubtError), hasOpened: make(map[string]bool)}
 	conn, err := history.of.engine.connectBare()
 	if err != nil {
 		return found, err
@@ -139,8 +139,8 @@ func findDoubts(ctx context.Context, history, engine *cut, times cutover) (doubt
 			found.hasOpened[instrument] = true
 			return
 		}
-		found.byInstrument[instrument] = &Doubt{
-			Instrument: instrument, First: At[int64](&columns[1], row), Last: At[int64](&columns[2], row),
+		found.byInstrument[instrument] = &doubtError{
+			instrument: instrument, first: At[int64](&columns[1], row), last: At[int64](&columns[2], row),
 			engine: engine.of.entry.Name, suspectInstrument: string(columns[3].Bytes(row)), suspectTime: At[int64](&columns[4], row),
 		}
 	})

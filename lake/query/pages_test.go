@@ -41,18 +41,24 @@ import (
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/clusters"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 var noLog = slog.New(slog.DiscardHandler)
 
-// serveLakes serves lakes by the names of their clusters, and returns the address.
-func serveLakes(t *testing.T, lakes map[string]*warehouse.Lake) (address string, stop func()) {
+// serveLakes serves lakes by the names of their clusters, and returns the address. With a list, it is an SQL server's.
+func serveLakes(t *testing.T, lakes map[string]*warehouse.Lake, list ...clusters.Cluster) (address string, stop func()) {
 	l := must(net.Listen("tcp", "127.0.0.1:0"))
 	server, found := grpc.NewServer(grpc.WaitForHandlers(true)), lakefinder.New(func(_ context.Context, cluster string) ([]*warehouse.Lake, error) {
 		return []*warehouse.Lake{lakes[cluster]}, nil
 	})
-	lakepb.RegisterLakeServer(server, found)
+	var service lakepb.LakeServer = found
+	if list != nil {
+		common, _ := commonView(t, list...)
+		service = common.engine.WithDoubts(t.Context(), found)
+	}
+	lakepb.RegisterLakeServer(server, service)
 	go server.Serve(l)
 	t.Cleanup(found.Close)
 	t.Cleanup(server.Stop)
@@ -391,7 +397,8 @@ func TestTradesIncludeThoseOfImports(t *testing.T) {
 	long.Scenario(t)
 	t.Parallel()
 	own, imported := runTrader(t, 2, 40), runTrader(t, 3, 80)
-	lakeServer, _ := serveLakes(t, map[string]*warehouse.Lake{"history": imported.lake})
+	lakeServer, _ := serveLakes(t, map[string]*warehouse.Lake{"history": imported.lake},
+		clusters.Cluster{Name: "spot", Shards: must(own.shards.WriteMap()), Lake: own.lake.Root()}, clusters.Cluster{Name: "history", Lake: imported.lake.Root()})
 	c := lookupsInList(t, lakeServer,
 		fmt.Sprintf("{name: spot, shards: %q}", must(own.shards.WriteMap())), fmt.Sprintf("{name: history, lake: %q, sqlOnly: true}", imported.lake.Root()),
 		"{name: hidden, lake: /nowhere, sqlOnly: true}")

@@ -32,7 +32,7 @@ func (s *serving) serveLookups(e *query.Engine, rules *access.Rules, log *slog.L
 	}
 	lakes, server := finder.New(lakesOf(e)), grpc.NewServer(append(options, grpc.WaitForHandlers(true))...)
 	running, end := context.WithCancel(context.Background())
-	lakepb.RegisterLakeServer(server, lakeService{lakes, e, running})
+	lakepb.RegisterLakeServer(server, e.WithDoubts(running, lakes))
 	log.Info("answering lookups", "flag", "--lookup-listen", "address", l.Addr().String())
 	go func() { failed <- server.Serve(l) }()
 	return func() {
@@ -40,26 +40,6 @@ func (s *serving) serveLookups(e *query.Engine, rules *access.Rules, log *slog.L
 		server.Stop()
 		lakes.Close()
 	}, nil
-}
-
-// lakeService adds the call that needs several clusters.
-type lakeService struct {
-	*finder.Server
-	engine  *query.Engine
-	running context.Context // ends with the server
-}
-
-// Doubts serves lakepb.LakeServer.
-func (s lakeService) Doubts(ctx context.Context, req *lakepb.DoubtsRequest) (*lakepb.DoubtsResponse, error) {
-	doubts, err := s.engine.Doubts(ctx, s.running, req.Engines, req.Instruments)
-	if err != nil {
-		return nil, status.Error(codes.Unavailable, err.Error())
-	}
-	answer := new(lakepb.DoubtsResponse)
-	for _, d := range doubts {
-		answer.Doubts = append(answer.Doubts, &lakepb.Doubt{Instrument: d.Instrument, First: d.First, Last: d.Last, Explanation: d.Error()})
-	}
-	return answer, nil
 }
 
 // lookupDoor admits whoever may query without a password. A socket is open only to the server's own user.
