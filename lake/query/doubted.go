@@ -9,7 +9,7 @@ package query
 //   - Resent: the engine begins a market with copies of imported trades: all its openers, or those up to history's last. A copy has the
 //     same price and no other accounts or orders. It has the same id or orders, and about the same quantity. Or it is near, has the
 //     same quantity, and its id does not continue history's.
-//     This rule also holds in a market with imports.Unclaimed, from beyondChance copies on.
+//     This rule also holds in a market with imports.Unclaimed.
 //   - Shifted: beyondChance openers each have the amounts of only one imported trade, and all are equally far from it in time. History's last counts twice.
 
 import (

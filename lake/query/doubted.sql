@@ -88,10 +88,10 @@ fitted AS MATERIALIZED (
 -- in_a_row counts the openers before the first that has no copy.
 resent AS (
   SELECT instrument, since, last_micros, first_suspect FROM (
-    SELECT instrument, is_own, last_micros, all_openers, min(copy_micros) AS since, arg_min(suspect, nth) AS first_suspect, min(nth) FILTER (has_last_copy) AS reaches_end_at,
+    SELECT instrument, last_micros, all_openers, min(copy_micros) AS since, arg_min(suspect, nth) AS first_suspect, min(nth) FILTER (has_last_copy) AS reaches_end_at,
            bit_or(1 << (nth - 1)) AS with_copy, bit_count(with_copy & ~(with_copy + 1)) AS in_a_row
-    FROM fitted WHERE copy_micros IS NOT NULL GROUP BY instrument, is_own, last_micros, all_openers, suspect.instrument
-  ) WHERE (in_a_row = all_openers OR reaches_end_at <= in_a_row) AND (is_own OR in_a_row >= {{.BeyondChance}})
+    FROM fitted WHERE copy_micros IS NOT NULL GROUP BY instrument, last_micros, all_openers, suspect.instrument
+  ) WHERE in_a_row = all_openers OR reaches_end_at <= in_a_row
 ),
 shifted AS (
   SELECT instrument, only_micros, last_micros, suspect FROM fitted WHERE is_own AND only_micros IS NOT NULL

@@ -20,7 +20,7 @@ const (
 	cutoverSpan = 7 * 24 * time.Hour
 	// openers is how many of the engine's first trades in a market show that it resends history.
 	openers = 8
-	// beyondChance is how many of them must look like imported trades if only their amounts and times show that.
+	// beyondChance is how many of them must look like imported trades if only their amounts and the gaps between them show that.
 	beyondChance = 3
 	// idGapMax bounds how far above history's last id the engine's may lie, and continue it. Markets may share one series.
 	idGapMax = 1000

@@ -56,7 +56,8 @@ var moves = []move{
 	{name: "renamed", id: "#", edit: [2]string{"renamed", "old-name"}, want: doubted},
 	{name: "unclaimed", isUnclaimed: true, want: doubted},
 	{name: "unclaimed-with-ids", id: "#", isUnclaimed: true, want: "6"},
-	{name: "unclaimed-and-unlike", isUnclaimed: true, edit: [2]string{"Z,4,", "Z,4.5,"}, want: "9"},
+	{name: "unclaimed-and-unlike", isUnclaimed: true, edit: [2]string{"Z,3,", "Z,3.5,"}, want: "9"},
+	{name: "unclaimed-with-one", isUnclaimed: true, files: "123", want: doubted},
 }
 
 func (m move) quantityOf(digit rune) rune {

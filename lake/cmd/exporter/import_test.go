@@ -209,20 +209,8 @@ func (r importRig) besideAnEngine() {
 		{"sequence": 7, "time": "2025-01-02T16:00:00.5Z", "events": [{"instrument": "B", "trade": {"tradeId": 6, "price": "5", "quantity": "1"}}]}]}`))
 	check(r.T, err)
 	check(r.T, answer.Body.Close())
-	expectSum("7.00")
-	expectFound("trades?instrument=B", 2)
-
-	// Three in a row are no chance.
-	check(r.T, os.WriteFile(own, []byte("time (UTC),price,qty\n2025-01-02 17:01,1,1\n2025-01-02 17:02,2,1\n2025-01-02 17:03,3,1\n"), 0o600))
-	check(r.T, r.command("countinghouse", "import", "--dir", dir, "--instrument", "C", own).Run())
-	for n := 1; n <= 3; n++ {
-		answer, err = http.Post("http://"+up.HTTP+"/v1/publish", "application/json", strings.NewReader(fmt.Sprintf(`{"durable": true, "transactions": [
-			{"sequence": %d, "time": "2025-01-02T17:0%d:00Z", "events": [{"instrument": "C", "trade": {"tradeId": %[1]d, "price": "%[2]d", "quantity": "1"}}]}]}`, 7+n, n)))
-		check(r.T, err)
-		check(r.T, answer.Body.Close())
-	}
-	if got := r.found(up.HTTP, "trades?instrument=C"); !strings.Contains(got, doubted) {
-		r.Errorf("the copies of a file without a flag give %s", got)
+	if got := r.found(up.HTTP, "trades?instrument=B"); !strings.Contains(got, doubted) {
+		r.Errorf("it is neither known to be a copy nor a further trade, and gives %s", got)
 	}
 }
 
