@@ -10,7 +10,8 @@ package query
 //     same price and no other accounts or orders. It has the same id or orders, and about the same quantity. Or it is near, has the
 //     same quantity, and its id does not continue history's.
 //     This rule also holds in a market with imports.Unclaimed.
-//   - Shifted: beyondChance openers each have the amounts of only one imported trade, and all are equally far from it in time. History's last counts twice.
+//   - Shifted: beyondChance openers each have the amounts of only one imported trade, and all are equally far from it in time.
+//     One fewer will do if history's last trade is among them.
 
 import (
 	"fmt"
